@@ -41,6 +41,15 @@ impl CoverTerms {
     /// How long a new cover can be claimed: 90 days.
     pub const PRESENT_SECONDS: u32 = 90 * 24 * 3_600;
 
+    /// How long after `present_by` the bank still takes claims, so that the deadline lasts through
+    /// its calendar day in every time zone.
+    pub const GRACE_SECONDS: u32 = 24 * 3_600;
+
+    /// The last second at which the bank takes a claim.
+    pub fn claim_until(&self) -> u64 {
+        u64::from(self.present_by) + u64::from(Self::GRACE_SECONDS)
+    }
+
     /// Terms that start at `now`. By default, one payer may use a quarter of the ceiling.
     pub fn new(ceiling: Amount, per_payer: Option<Amount>, now: u32) -> Self {
         Self {

@@ -66,6 +66,10 @@ bytes_type!(
     /// The random id of a payee's payment request.
     RequestId, 8
 );
+bytes_type!(
+    /// The id of an online payment.
+    TransferId, 16
+);
 
 /// The number that identifies a bank within its network.
 #[derive(

@@ -138,6 +138,7 @@
 //! | Encode and decode records | [`record`], [`codec`] |
 //! | Sign, encrypt and verify them | [`sign`], [`seal`], [`trust`] |
 //! | Request, make and accept a payment | [`request`], [`log`], [`offer`], [`verdict`] |
+//! | Write to a bank, or to a device, through others | [`mail`] |
 //! | Store the ledger and reconcile it with a peer | [`replica`], [`sync`] |
 //!
 //! `docs/protocol/protocol.md` specifies the protocol for other implementations.
@@ -156,6 +157,7 @@ pub mod id;
 pub mod join;
 pub mod limits;
 pub mod log;
+pub mod mail;
 pub mod money;
 pub mod offer;
 pub mod record;

@@ -11,6 +11,7 @@
 pub mod card;
 pub mod receipt;
 pub mod shared;
+pub(crate) mod siv;
 
 use crate::body::Plaintext;
 use crate::codec::DecodeError;

@@ -472,7 +472,8 @@ impl Session {
     ) -> Vec<Out> {
         let mode = self.head_mode();
         let mut outs = Vec::new();
-        if mode == HeadMode::Alerts || self.terms.is_gateway || self.is_peer_router() {
+        let is_awaited = self.is_peer_router() || self.exchanges_mail();
+        if mode == HeadMode::Alerts || self.terms.is_gateway || is_awaited {
             outs.push(Out::Send(Message::Flags(self.flags()).encode()));
         }
         let is_whole = self.is_comparable(replica)

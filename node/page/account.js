@@ -32,6 +32,7 @@ export const ShopLink = ({ own, fail }) => (platform.isLoopback
 /** The account, its phones, and what has moved. The rest is at the bank's counter, which knows its owner by this phone. */
 export function Account({ own, go }) {
   const [account, setAccount] = useState(null);
+  const [mail, setMail] = useState(null);
   const [problem, setProblem] = useState("");
   const [isRefused, setRefused] = useState(false);
   const fail = ({ status, message, code }) => {
@@ -43,15 +44,21 @@ export function Account({ own, go }) {
     setProblem("");
     unlock().then(() => ask("/v1/logins/device", {})).then(open, fail);
   };
-  useEffect(() => { load("/v1/account", {}); }, []);
-  const lose = (device) => confirm(say("lost-sure")) && load("/v1/account/lost", { about: device.author });
+  const readMail = () => ask("/v1/mail").then(setMail, () => {});
+  useEffect(() => { load("/v1/account", {}).then(readMail); }, []);
+  const mailLoss = (lost) => ask("/v1/mail/reports", { lost }).then(readMail, fail);
+  const lose = ({ author }) => confirm(say("lost-sure"))
+    && ask("/v1/account/lost", { about: author }).then(setAccount, (error) => (error.status === 0 ? mailLoss(author) : fail(error)));
+  const mailed = ({ author }) => mail?.reports.findLast((it) => it.about === author)?.status;
   const portal = platform.isLoopback ? html`<${LogIn} own=${own} />` : html`<button class="do" onClick=${enter}>${say("open-account")}</button>`;
-  const others = account?.devices.filter((device) => !device.is_this) ?? [];
+  const others = account?.devices.filter((device) => !device.is_this) ?? mail?.devices ?? [];
   const told = ({ kind, joined }) => [say(has(`phone-${kind}`) ? `phone-${kind}` : "other-phone"), joined && say("since", { day: date(joined) })];
   const phone = (device) => html`<li class="note"><p>${told(device).filter(Boolean).join(" ")} <code class="soft">${device.author.slice(0, 10)}…</code></p>
     ${device.frozen
       ? html`<p>${device.reserved_minor > 0 ? say("comes-back", { sum: money(device.reserved_minor, account.currency), day: date(device.back_by) }) : say("was-lost")}</p>`
-      : html`<button class="or" onClick=${() => lose(device)}>${say("report-lost")}</button>`}</li>`;
+      : html`${mailed(device) && html`<p role="status"><b>${say(`mail-${mailed(device)}`)}</b> ${mailed(device) === "waiting" && say("mail-how")}</p>`}
+        ${(account || [undefined, "refused"].includes(mailed(device))) && html`<button class="or" onClick=${() => lose(device)}>${say("report-lost")}</button>`}`}</li>`;
+  const phones = others.length > 0 && html`<ul class="lines">${others.map(phone)}</ul>`;
   const line = (line) => html`<li class="line"><span class="who">${line.step && externalFeature ? externalFeature.stepText(line.step) : line.counterparty ? called(line) : externalFeature?.savingsText(line) ?? line.name ?? say(`line-${line.what}`)}</span>
     <span class="much">${line.change_minor < 0 ? "− " : ""}${money(Math.abs(line.change_minor), account.currency)}</span>
     <span class="soft small">${day(line.at)}${line.what === "refund" ? ` · ${say("line-refund")}` : ""}</span></li>`;
@@ -59,8 +66,9 @@ export function Account({ own, go }) {
     <div class="body grows"><${Problem} text=${problem} />
       ${account && html`<div class="steps"><h2>${say("at-bank")}</h2><${Sum} kind="less" minor=${account.balance_minor} currency=${account.currency} />
           ${!isRefused && html`${portal}<p class="soft small">${say("open-account-why")}</p>`}</div>
-        ${others.length > 0 && html`<ul class="lines">${others.map(phone)}</ul>`}
+        ${phones}
         <div><h2 class="head">${say("moved")}</h2><ul>${account.lines.map(line)}</ul></div>`}
+      ${!account && mail?.news_at && html`<p>${say("last-news", { day: date(mail.news_at) })}</p>`}${!account && phones}
       ${isRefused && html`<${LogIn} own=${own} />`}</div>
     <${Dock}><${Back} go=${go} /></${Dock}></section>`;
 }

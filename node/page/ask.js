@@ -20,7 +20,7 @@ import { Candidate } from "/page/sale-check.js";
 import { begin, cancel, createRequest, leave, markOffline, storedSale } from "/page/sale.js";
 import { Viewfinder } from "/page/viewfinder.js";
 import { PaidInPart } from "/page/voucher-sale.js";
-import { clock, date, say } from "/page/words.js";
+import { clock, lastDay, say } from "/page/words.js";
 
 /** For how long a code on the wall can be paid, seconds. */
 const POSTER_S = 365 * 86_400;
@@ -84,12 +84,12 @@ export function Poster({ own: phone, request, memo, freshness, go }) {
   if (!title || spoken.length === 0) return html`<section class="screen" aria-busy="true"></section>`;
   const send = () => share.card("hundi-code", {
     title: phone?.bank ?? "hundi", sum: title, code: encodeQR(tillLink(request.uri), "raw", { ecc: "low", border: 1 }),
-    rows: [[say("poster-until", { day: date(request.expires) }), say("poster-how")]],
+    rows: [[say("poster-until", { day: lastDay(request.expires) }), say("poster-how")]],
   });
   return html`<section class="screen poster">
     <div class="middle"><div class="bill"><div class="cover"><h1 class="name">${title}</h1><p>${own.name ? memo : memo && called(own)}</p></div>
         <${Code} text=${tillLink(request.uri)} kind="request" /><div class="lead">${inAll("poster-how")}</div>
-        <div class="small">${inAll("poster-away")}${phone?.bank && html`<p><b>${phone.bank}</b></p>`}<p>${say("poster-until", { day: date(request.expires) })}</p></div></div>
+        <div class="small">${inAll("poster-away")}${phone?.bank && html`<p><b>${phone.bank}</b></p>`}<p>${say("poster-until", { day: lastDay(request.expires) })}</p></div></div>
       <${AlertsAge} freshness=${freshness} />
       <button class="text" onClick=${() => go("Scan", { collects: true })}>${say("scan-payer")}</button><${Problem} text=${problem} /></div>
     <${Dock}><${Back} go=${go} /><button class="or" onClick=${send}>${say("poster-share")}</button><button class="do" onClick=${() => (platform.print ?? print)()}>${say("print")}</button></${Dock}></section>`;

@@ -4,7 +4,7 @@ import { html, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { Icon } from "/page/parts.js";
-import { date, money, say } from "/page/words.js";
+import { lastDay, money, say } from "/page/words.js";
 
 /**
  * @typedef {{ active: boolean, currency: string | null, ceiling_minor: number, per_payer_minor: number, used_minor: number,
@@ -29,7 +29,7 @@ export function CoverSettings({ cover, look }) {
   const [problem, setProblem] = useState("");
   if (!cover?.ceiling_minor && !cover?.guaranteed_only) return null;
   const sum = (/** @type {number} */ minor) => money(minor, cover.currency);
-  const terms = () => say("cover-terms", { left: sum(cover.left_minor), all: sum(cover.ceiling_minor), each: sum(cover.per_payer_minor), day: date(cover.accept_until) });
+  const terms = () => say("cover-terms", { left: sum(cover.left_minor), all: sum(cover.ceiling_minor), each: sum(cover.per_payer_minor), day: lastDay(cover.accept_until) });
   const choose = (/** @type {{ target: HTMLInputElement }} */ { target }) =>
     ask("/v1/cover", { guaranteed_only: target.checked }).then(look, (/** @type {Error} */ refused) => setProblem(refused.message));
   return html`<div class="steps"><h2>${say("cover")}</h2><p>${cover.active ? terms() : say("cover-ended")}</p>

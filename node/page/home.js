@@ -20,25 +20,26 @@ import { sells as isSeller } from "/page/role.js";
 import { begin } from "/page/sale.js";
 import { EVERYDAY, Shortcuts } from "/page/shortcuts.js";
 import { cards } from "/page/waiting.js";
-import { decimals, language, money, readSum, say, switchLanguage, typing, weekday } from "/page/words.js";
+import { decimals, language, lastDay, money, readSum, say, shortDay, switchLanguage, typing } from "/page/words.js";
 
 /** So many payments and recent payees are on a customer's first screen. */
 const [SHOWN, RECENT] = [8, 4];
 
 /** The one number: all that its owner has, as the bank last told it. Without that, what can be paid now. */
 function Purse({ own, balance, account, list, isAway, isNear, go }) {
-  const { currency, expiry, can_pay_in_parts_minor: now, last_known_minor: lastBalance } = balance;
+  const { currency, expiry, can_pay_in_parts_minor: now, last_known_minor: lastBalance, last_known_at: newsAt } = balance;
   const open = (...parts) => html`<button class="purse" onClick=${() => go(own?.digits ? "Digits" : "Limit")}>${parts.flatMap((it) => [it, " "])}</button>`;
   const line = (text, kind) => html`<span class=${kind}>${text}</span>`;
   if (own?.digits) return open(line(say("your-bank")), html`<${Sum} text=${own.digits} />`);
   if (own?.frozen || balance.barred) return open(html`<b class="name">${say("stopped")}</b>`, line(say("stopped-yours")));
-  const day = expiry && weekday(expiry);
+  const day = expiry && lastDay(expiry);
   const few = day && isAway && balance.payments_left <= FEW_PAYMENTS ? ` · ${say("few-payments", { count: balance.payments_left })}` : "";
   const offline = day ? say("of-it", { sum: money(now, currency), day }) + few : say("none-offline");
   // Without it, a refund would make both sides look poorer.
   const minor = account ? 0 : incoming(list);
   const coming = minor > 0 && line(say("coming", { sum: money(minor, currency) }), "coming");
-  if (!account && lastBalance) return open(line(say(!isAway ? "last-known" : isNear ? "near-last-known" : "away-last-known")), html`<${Sum} minor=${lastBalance} currency=${currency} />`, line(offline), coming);
+  const news = newsAt > 0 && newsAt < dayOf(bankNow(own)) && line(say("last-news", { day: shortDay(newsAt) }), "small");
+  if (!account && lastBalance) return open(line(say(!isAway ? "last-known" : isNear ? "near-last-known" : "away-last-known")), html`<${Sum} minor=${lastBalance} currency=${currency} />`, line(offline), coming, news);
   if (!account) return open(line(say(!isAway ? "can-pay" : isNear ? "near-can-pay" : "away-can-pay")), html`<${Sum} minor=${now} currency=${currency} />`, line(say(day ? (now < balance.left_minor ? "until-at-once" : "until") : "no-limit", { day, left: money(balance.left_minor, currency) }) + few), coming);
   const all = spendable(balance);
   return open(line(say("you-have")), html`<${Sum} minor=${all} currency=${currency} />`, line((day || all > 0) && offline));

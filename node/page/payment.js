@@ -38,8 +38,8 @@ export const paidVia = ({ via, kind }) => via && kind === "payment" && say("paid
 /** The memo to display: a group's settle-up is shown without its ID. */
 export const memoOf = ({ memo }) => (/^Settle-up \w{6}-\w{6}-\w{8}$/.test(memo) ? say("settle-up") : memo);
 
-/** Whether this device's bank pays a sale that its payer does not. */
-const isGuaranteed = ({ guaranteed, state, present_by: until }) => guaranteed && state !== "settled" && state !== "refused" && until >= bankNow();
+/** Whether this device's bank pays a sale that its payer does not. The guarantee lasts through the day of its deadline. */
+const isGuaranteed = ({ guaranteed, state, present_by: until }) => guaranteed && state !== "settled" && state !== "refused" && until >= dayOf(bankNow());
 
 /** Whether an accepted offline sale has neither been paid nor guaranteed. */
 export const isUnguaranteed = (payment) => payment.state === "received" && payment.kind === "payment" && !isGuaranteed(payment);

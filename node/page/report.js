@@ -1,7 +1,8 @@
 // Reporting a problem with a payment to the bank's support staff.
 
-import { html, useState } from "/page/vendor/preact.js";
+import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
+import { ask } from "/page/device.js";
 import { storage } from "/page/fallback-storage.js";
 import { atCounter, why } from "/page/online.js";
 import { Back, Bar, Dock } from "/page/parts.js";
@@ -21,9 +22,12 @@ const acknowledgement = ({ id, answer_by: due }) => say("report-answer", { day: 
 /** @param {{ payment: any, go: import("./platform.js").Go }} props */
 export function Report({ payment, go }) {
   const [text, setText] = useState("");
-  const [{ isBusy, problem, report }, setState] = useState({});
+  const [{ isBusy, problem, report, isMailed }, setState] = useState({});
   const id = payment.id ?? payment.ref;
   const earlier = new Map(sent()).get(id);
+  const [mailed, setMailed] = useState(null);
+  const readMail = () => ask("/v1/mail").then(({ reports }) => setMailed(reports.findLast((it) => it.about === id)));
+  useEffect(() => { readMail().catch(() => {}); }, []);
   const parties = say(payment.direction === "in" ? "from" : "to", { name: called(payment) });
   const about = `${money(payment.amount_minor, payment.currency)} ${parties}`;
   const send = () => {
@@ -35,15 +39,18 @@ export function Report({ payment, go }) {
         setState({ report });
         storage.setItem(SENT, JSON.stringify([[id, report], ...sent().filter(([it]) => it !== id)].slice(0, SENT_MAX)));
       },
-      (error) => setState({ problem: error.status === 0 || error.status === 404 ? say("report-failed") : why(error) }));
+      (error) => (error.status === 0 ? mail(body.text) : setState({ problem: error.status === 404 ? say("report-failed") : why(error) })));
   };
-  if (report) {
-    return html`<section class="screen"><${Bar} title=${about} /><div class="middle" role="status"><p class="name">${say("report-sent")}</p>
-        <p>${acknowledgement(report)}</p></div>
+  const mail = (/** @type {string} */ text) =>
+    ask("/v1/mail/reports", { payment: id, text }).then(() => setState({ isMailed: true }), (error) => setState({ problem: why(error) }));
+  if (report || isMailed) {
+    return html`<section class="screen"><${Bar} title=${about} /><div class="middle" role="status"><p class="name">${say(report ? "report-sent" : "mail-waiting")}</p>
+        <p>${report ? acknowledgement(report) : say("mail-how")}</p></div>
       <${Dock}><${Back} kind="do" go=${go} text=${say("done")} /></${Dock}></section>`;
   }
   return html`<section class="screen"><${Bar} title=${say("report")} /><div class="body grows"><p class="lead">${about}</p>
       ${earlier && html`<p class="note"><b>${say("report-sent")}</b><br />${acknowledgement(earlier)}</p>`}
+      ${mailed && !earlier && html`<p class="note"><b>${say(`mail-${mailed.status}`)}</b></p>`}
       <label>${say("report-what")}<textarea rows="4" maxlength=${TEXT_MAX} value=${text}
         onInput=${(/** @type {{ target: HTMLTextAreaElement }} */ it) => setText(it.target.value)} /></label>
       <p class="soft small">${say("report-why")}</p><${Problem} text=${problem} /></div>

@@ -6,7 +6,7 @@ import { ask } from "/page/device.js";
 import { storage } from "/page/fallback-storage.js";
 import { Back, Bar, Dock, Icon } from "/page/parts.js";
 import { platform } from "/page/platform.js";
-import { clock, say, shortDay, weekday } from "/page/words.js";
+import { clock, lastDay, say, shortDay } from "/page/words.js";
 
 const [KNOWN, CARRIES] = ["boxes", "carries"];
 /** So many boxes are called, and so many remembered. */
@@ -105,6 +105,6 @@ export function Village({ own, balance, scanned, offered, go }) {
   const state = isHere ? "here" : answer === "denied" ? "refused" : own.replaced.length > 0 ? "other" : answer === "prompt" ? "asks" : "away";
   const leave = (name) => html`<button class="text" onClick=${() => choose(name, false).then(() => go("Village"))}>${say(own.replaced.includes(name) ? "box-forget" : "box-leave", { host: host(name) })}</button>`;
   return screen(html`<div class="steps" role="status"><p class="lead"><${Icon} name=${isHere ? "box" : "off"} />${say(`box-${state}`)}</p><p class="small">${say(`box-${state}-why`)}</p></div>
-    <p>${balance.expiry ? say("box-lasts", { count: balance.payments_left, day: weekday(balance.expiry) }) : say("box-waits")}</p>
+    <p>${balance.expiry ? say("box-lasts", { count: balance.payments_left, day: lastDay(balance.expiry) }) : say("box-waits")}</p>
     ${!platform.isMeshNode && html`<${Carrying} trips=${own.trips} />`}<div class="links">${used().map(leave)}</div>`, state === "other" && scan);
 }

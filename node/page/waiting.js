@@ -12,7 +12,7 @@ import { recoveryCards } from "/page/recovery-cards.js";
 import { saleCards } from "/page/sale-cards.js";
 import { isNews, lastMoment } from "/page/taken.js";
 import { carries, choose, counted, unasked } from "/page/village.js";
-import { clock, date, has, money, say, weekday } from "/page/words.js";
+import { clock, date, has, lastDay, money, say, weekday } from "/page/words.js";
 
 export const Card = ({ name, mark, text, children }) =>
   html`<div class="card"><${Seal} name=${name} children=${mark} /><p>${text}</p>${children && html`<div class="answers">${children}</div>`}</div>`;
@@ -114,7 +114,7 @@ export function Waiting(all) {
 
 /** All of them, the most pressing first. */
 export function cards({ own, account, balance, payments, claims, list, requests, answered, freshness, isTill, go }) {
-  const about = (payment) => ({ sum: money(payment.amount_minor, payment.currency), name: called(payment), day: payment.claim_until && date(payment.claim_until) });
+  const about = (payment) => ({ sum: money(payment.amount_minor, payment.currency), name: called(payment), day: payment.claim_until && lastDay(payment.claim_until) });
   const card = (text, button, open, mark) => (payment) => html`<${Card} key=${payment.id ?? payment.key ?? payment.ref} name=${called(payment)} mark=${mark} text=${say(text, about(payment))}>
     <button class="or" onClick=${() => open(payment)}>${say(button)}</button></${Card}>`;
   const detail = (payment) => go("Detail", { payment, isFresh: true });

@@ -172,6 +172,15 @@ export const date = (seconds) => written(seconds, { dateStyle: "long" });
 export const weekday = (seconds) => written(seconds, { weekday: "long" });
 export const seconds = (seconds) => written(seconds, { hour: "numeric", minute: "2-digit", second: "2-digit" });
 
+const DAY_S = 86_400;
+
+/** A deadline as the last day that it outlasts, or as its time if it ends today. */
+export function lastDay(seconds) {
+  const [whole, now] = [seconds + 1 - DAY_S, bankNow()];
+  if (new Date(seconds * 1000).toDateString() === today().toDateString()) return clock(seconds);
+  return seconds < now ? date(seconds) : whole - now < 6 * DAY_S ? weekday(whole) : date(whole);
+}
+
 /** The time of something today, else its day. */
 export const shortDay = (seconds) =>
   (new Date(seconds * 1000).toDateString() === today().toDateString() ? clock(seconds) : written(seconds, { day: "numeric", month: "short", year: year(seconds) }));

@@ -3,7 +3,6 @@
 //! shared with the web wallet; this module does their I/O.
 
 mod client;
-mod cover;
 mod data_plan;
 mod delegate_keys;
 mod membership;
@@ -24,7 +23,7 @@ use hundi_api::mesh::{DataPlanChange, DataUse};
 use hundi_engine::Engine;
 use hundi_ledger::replica::Shelf;
 use hundi_service::village_box::BoxName;
-use hundi_service::{Refusal, enrolment, online, vouchers, wallet};
+use hundi_service::{Refusal, cover, enrolment, online, vouchers, wallet};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -77,7 +76,6 @@ impl BankLink {
         connectivity.update(|state| state.plan = membership.stored().data_plan);
         let link = Self::start_with(daemon, membership, Arc::new(connectivity));
         tokio::spawn(recall::poll(Arc::downgrade(&link)));
-        tokio::spawn(cover::poll(Arc::downgrade(&link)));
         link
     }
 
@@ -251,7 +249,10 @@ impl BankLink {
             }
             "/v1/bank" => json!(membership.client.bank().await?),
             "/v1/question" => json!(membership.sign(body["about"].as_str().map(str::to_owned))),
-            hundi_service::cover::ROUTE if body["about"].is_null() => cover::exchange(self).await?,
+            cover::ROUTE if body["about"].is_null() => {
+                let next = self.query(|_, engine, _| cover::request(engine)).await?;
+                self.request(route, &json!({ "about": next.about })).await?
+            }
             recall::REQUESTS => recall::fetch_requests(self, &body).await?,
             "/v1/groups" => self.exchange_groups(&body).await?,
             "/v1/delegate-key" => self.delegate_keys.handle(body).await?,

@@ -6,6 +6,7 @@ mod data;
 mod history;
 mod join;
 mod limit;
+mod mail;
 mod mesh;
 mod page;
 mod receipt;
@@ -44,7 +45,7 @@ pub(crate) struct Args {
 pub(crate) const GROUPS: &Groups = &[
     ("Setup", &["join", "init", "run", "id", "resume"]),
     ("Payments", &["pay", "request", "receipt", "refund", "balance", "history", "account", "page"]),
-    ("Offline limit and cover", &["limit", "close", "cover"]),
+    ("Offline limit and cover", &["limit", "close", "cover", "mail"]),
     ("Mesh", &["status", "peers", "data", "box", "export", "import"]),
 ];
 
@@ -172,9 +173,13 @@ enum Command {
     },
     /// Show which offline sales your bank guarantees.
     ///
-    /// The bank pays a guaranteed sale even if its payer spent the same money twice. After `join`,
-    /// this device claims it by itself, the next time that it reaches the bank.
+    /// The bank pays a guaranteed sale even if its payer spent the same money twice. This device
+    /// claims it by itself, over its own connection or through a courier.
     Cover(cover::CoverArgs),
+    /// Show the date of your bank's last news, complain, or report a lost phone.
+    ///
+    /// Mail needs no connection: boxes and couriers carry it, and cannot read it.
+    Mail(mail::MailArgs),
     /// List payments and their status, newest first.
     History {
         /// With --json, also list the account's payments, as the text does.
@@ -283,6 +288,7 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
         Command::Page { no_browser } => page::page(client, !no_browser),
         Command::Box(args) => village_box::execute(client, &args),
         Command::Data(args) => data::execute(client, &args),
+        Command::Mail(args) => mail::execute(client, &args),
         Command::Peers => mesh::peers(client),
         Command::Status => mesh::status(client),
         Command::Export { file } => mesh::export(client, &file),

@@ -3,6 +3,7 @@
 pub(crate) mod expiry;
 pub(crate) mod key_rotation;
 pub(crate) mod limit_renewal;
+pub(crate) mod mail;
 pub(crate) mod mesh_access;
 pub(crate) mod offline_policies;
 pub(crate) mod operations_file;
@@ -30,6 +31,7 @@ pub(crate) fn spawn_all(jobs: &mut JoinSet<()>, app: &Arc<Service>) {
     jobs.spawn(system::archive::run(Arc::clone(app)));
     jobs.spawn(system::expiring_keys::run(Arc::clone(app)));
     jobs.spawn(key_rotation::run(Arc::clone(app)));
+    jobs.spawn(mail::run(Arc::clone(app)));
     jobs.spawn(mesh_access::run(Arc::clone(app)));
     jobs.spawn(offline_policies::run(Arc::clone(app)));
     jobs.spawn(accounts::cash_debts::run(Arc::clone(app)));

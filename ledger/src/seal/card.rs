@@ -1,12 +1,12 @@
 //! Encryption of a name card (a bank-verified name) from payer to payee, so that the village hub
 //! that relays it cannot read it.
 
-use super::{Shared, keyed_hash};
-use crate::id::{Hash, NetworkId};
+use super::Shared;
+use super::siv::Siv;
+use crate::id::NetworkId;
 use alloc::vec::Vec;
-use chacha20::ChaCha20;
-use chacha20::cipher::{KeyIvInit, StreamCipher};
-use zeroize::Zeroizing;
+
+const CIPHER: Siv = Siv { iv_context: "hundi v1 card iv", stream_context: "hundi v1 card stream" };
 
 /// Size of a name card (a bank-verified name) with its length prefix and padding, in bytes. All
 /// cards are padded to this size before encryption, to hide the name's length.
@@ -17,34 +17,18 @@ pub const SEALED_BYTES: usize = 32 + PLAINTEXT_BYTES;
 /// Encrypts an encoded name card (a bank-verified name) under the secret that payer and payee
 /// share. Returns `None` if the card is too long.
 pub fn seal(network: &NetworkId, shared: &Shared, card: &[u8]) -> Option<[u8; SEALED_BYTES]> {
-    let mut sealed = [0; SEALED_BYTES];
-    let (head, text) = sealed.split_at_mut(32);
+    let mut text = [0; PLAINTEXT_BYTES];
     text[..2].copy_from_slice(&u16::try_from(card.len()).ok()?.to_le_bytes());
     text.get_mut(2..2 + card.len())?.copy_from_slice(card);
-    let iv = synthetic_iv(network, shared, text);
-    head.copy_from_slice(&iv.0);
-    apply_stream(network, shared, &iv, text);
-    Some(sealed)
+    CIPHER.seal(network, shared, &[], &text).try_into().ok()
 }
 
 /// Decrypts a name card (a bank-verified name). Returns `None` if it was encrypted under another
 /// secret, or altered.
 pub fn open(network: &NetworkId, shared: &Shared, sealed: &[u8; SEALED_BYTES]) -> Option<Vec<u8>> {
-    let (iv, text) = sealed.split_first_chunk::<32>()?;
-    let (iv, mut text) = (Hash(*iv), text.to_vec());
-    apply_stream(network, shared, &iv, &mut text);
+    let text = CIPHER.open(network, shared, &[], sealed)?;
     let (length, card) = text.split_first_chunk::<2>()?;
-    let card = card.get(..usize::from(u16::from_le_bytes(*length)))?;
-    (synthetic_iv(network, shared, &text) == iv).then(|| card.to_vec())
-}
-
-fn synthetic_iv(network: &NetworkId, shared: &Shared, text: &[u8]) -> Hash {
-    keyed_hash("hundi v1 card iv", network, &shared.0, &[text])
-}
-
-fn apply_stream(network: &NetworkId, shared: &Shared, iv: &Hash, text: &mut [u8]) {
-    let key = Zeroizing::new(super::derive("hundi v1 card stream", network, &[&shared.0, &iv.0]));
-    ChaCha20::new((&*key).into(), &[0; 12].into()).apply_keystream(text);
+    Some(card.get(..usize::from(u16::from_le_bytes(*length)))?.to_vec())
 }
 
 #[cfg(test)]

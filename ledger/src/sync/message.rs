@@ -61,6 +61,8 @@ pub(super) const FLAG_VILLAGES: u8 = 16;
 pub(super) const FLAG_NAMED: u8 = 32;
 /// Session flag: the sender supports the messages with which gateways route records between banks.
 pub(super) const FLAG_INTERBANK: u8 = 64;
+/// Session flag: the sender supports the messages that carry mail.
+pub(super) const FLAG_MAIL: u8 = 128;
 
 /// The set of records that one run of set reconciliation compares.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -2,7 +2,8 @@
 //! negotiation of capabilities.
 
 use super::message::{
-    FLAG_ALERTS, FLAG_FILTERS, FLAG_GATEWAY, FLAG_INTERBANK, FLAG_NAMED, FLAG_VILLAGES, Message,
+    FLAG_ALERTS, FLAG_FILTERS, FLAG_GATEWAY, FLAG_INTERBANK, FLAG_MAIL, FLAG_NAMED, FLAG_VILLAGES,
+    Message,
 };
 use super::{Session, Stage};
 use crate::id::{AuthorId, Hash};
@@ -30,6 +31,8 @@ pub struct Terms {
     pub members_only: bool,
     /// Announces support for the messages with which gateways route records between banks.
     pub supports_interbank: bool,
+    /// Announces support for the messages that carry [mail](crate::mail).
+    pub supports_mail: bool,
 }
 
 /// Whether a session's initiator belongs to a village (a named group of nodes), without revealing
@@ -78,6 +81,8 @@ pub struct PeerTraits {
     pub filters: bool,
     /// The peer supports the messages with which gateways route records between banks.
     pub supports_interbank: bool,
+    /// The peer supports the messages that carry [mail](crate::mail).
+    pub supports_mail: bool,
 }
 
 /// The method by which a session compares freezes and double-spend proofs.
@@ -103,6 +108,7 @@ impl Session {
             is_gateway: self.peer_has(FLAG_GATEWAY),
             filters: self.peer_has(FLAG_FILTERS),
             supports_interbank: self.peer_has(FLAG_INTERBANK),
+            supports_mail: self.peer_has(FLAG_MAIL),
         })
     }
 
@@ -123,6 +129,11 @@ impl Session {
         self.terms.supports_interbank
             && self.peer_has(FLAG_GATEWAY)
             && self.peer_has(FLAG_INTERBANK)
+    }
+
+    /// Returns whether both sides support mail.
+    pub(super) fn exchanges_mail(&self) -> bool {
+        self.terms.supports_mail && self.peer_has(FLAG_MAIL)
     }
 
     fn peer_has(&self, flag: u8) -> bool {
@@ -148,7 +159,8 @@ impl Session {
             Some(VillageHint::Named) => FLAG_VILLAGES | FLAG_NAMED,
         };
         let interbank = if self.terms.supports_interbank { FLAG_INTERBANK } else { 0 };
-        FLAG_ALERTS | gateway | filters | village | interbank
+        let mail = if self.terms.supports_mail { FLAG_MAIL } else { 0 };
+        FLAG_ALERTS | gateway | filters | village | interbank | mail
     }
 
     /// Returns the range of author-id hashes that this side offers to sync. A responder that shows

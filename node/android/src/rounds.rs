@@ -99,7 +99,7 @@ async fn round(node: &Node, device: &Device, is_mesh_round: bool) {
         } else {
             facts.has_internet() && (bank.is_connecting() || started.elapsed() < UPLINK_WAIT)
         };
-        let awaits_claims = (bank.is_online() || bank.is_resting())
+        let awaits_claims = (bank.is_online() || bank.is_reopening())
             && facts.has_internet()
             && device.daemon.ask(|engine, _| engine.cover_exchange().is_due).await == Ok(true);
         let awaits_wifi = is_mesh_round && facts.has_wifi() && started.elapsed() < WIFI_WAIT;

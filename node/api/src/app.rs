@@ -20,9 +20,12 @@ pub struct WalletBalance {
     pub offline: Balance,
     /// The funds for online payments, which hold directly after a refresh. Null before the first.
     pub online: Option<AccountFunds>,
-    /// The spendable amount at the last refresh, less what the device has paid since, and at least
-    /// the rest of the offline limit. Null before the first refresh.
+    /// The spendable amount at the last refresh or in the bank's last notice, less what the device
+    /// has paid since, and at least the rest of the offline limit. Null before the first of those.
     pub last_known_minor: Option<u64>,
+    /// When the bank gave that figure, in Unix seconds, to within an hour.
+    #[serde(default)]
+    pub last_known_at: Option<u64>,
     /// The amount that late offline payments will take from the account. It is not spendable.
     pub owed_minor: u64,
     /// The part of `owed_minor` that the bank has yet to hear of.

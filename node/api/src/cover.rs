@@ -49,8 +49,8 @@ pub struct CoverChange {
     pub response: Option<CoverResponse>,
 }
 
-/// The device's next request to its bank (`GET /v1/cover/request`). A device that has joined its
-/// bank sends it by itself.
+/// The device's next request to its bank (`GET /v1/cover/request`). A device needs it only if
+/// mail cannot reach the bank.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 pub struct CoverRequest {

@@ -13,6 +13,7 @@ pub mod app;
 pub mod codes;
 pub mod cover;
 pub mod customer;
+pub mod mail;
 pub mod mesh;
 pub mod page;
 pub mod payment;

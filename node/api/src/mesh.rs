@@ -85,6 +85,12 @@ pub struct MeshHealth {
     /// those that concern it.
     #[serde(default)]
     pub is_archive: bool,
+    /// The number of other devices' letters that this node has yet to bring to their bank.
+    #[serde(default)]
+    pub mail_for_bank: u64,
+    /// The number of the bank's letters that it holds for other devices.
+    #[serde(default)]
+    pub mail_for_devices: u64,
 }
 
 /// Whether the current network costs money.

@@ -3,7 +3,6 @@
 
 import { call } from "/page/call.js";
 import { watchClock } from "/page/clock.js";
-import { carry, trips } from "/page/courier.js";
 
 /** A named worker runs a delegate key, with files of its own. */
 const FILES = ["device.0", "device.1", "clock"].map((file) => (self.name ? `${self.name}.${file}` : file));
@@ -21,8 +20,6 @@ const SILENCE = 80_000;
 const KNOCK_EVERY = 2_000;
 /** How often a courier looks what there is to do. */
 const CARRY_EVERY = 1_000;
-/** The bank's route for cover, how often to check whether a request is due, and when to repeat one that changed nothing. */
-const [COVER, COVER_EVERY, COVER_RETRY] = ["/v1/account/cover", 1_000, 60_000];
 /** A parcel may take so long on a slow network. */
 const PARCEL_PATIENCE = 120_000;
 /** After so long without an answer the bank is not reached, milliseconds: a bad network may be silent for ever. */
@@ -40,6 +37,8 @@ let clock;
 const lines = new Map([[BANK, { retry: RETRY[0] }]]);
 /** Whether the owner carries for those boxes. */
 let carries = false;
+/** The module that does so, once it is needed. */
+let courier;
 
 /** Tells the device what happened, and carries out what it says. */
 function tell(what, bytes) {
@@ -53,7 +52,7 @@ function tell(what, bytes) {
     if (socket?.readyState === WebSocket.OPEN) socket.send(frame);
   }
   for (const name of reply.close) lines.get(name)?.socket?.close();
-  if (reply.parcel !== null) lines.get(what.frame).given?.({ payments: reply.parcel, parcel: take() });
+  if (reply.parcel !== null) lines.get(what.frame).given?.({ payments: reply.parcel, parcel: take(), next: reply.next_part });
   clearTimeout(wake);
   if (reply.wake_ms !== null) wake = setTimeout(() => tell("tick"), Math.min(Math.max(reply.wake_ms - Date.now(), 0), 60_000));
   return reply;
@@ -236,12 +235,12 @@ function callBoxes(boxes) {
   }
 }
 
-/** Leaves a bank's answers at a box, and gives its parcel. */
-const exchange = (box, answers) => new Promise((given, failed) => {
+/** Leaves a bank's answers at a box, and gives the part of its parcel at `cursor`. */
+const exchange = (box, cursor, answers) => new Promise((given, failed) => {
   // A parcel that comes late is not taken for the answer to the next time.
   const timer = setTimeout(() => { hangUp(box); failed(); }, PATIENCE);
   lines.get(box).given = (parcel) => { clearTimeout(timer); given(parcel); };
-  tell({ carry: box }, answers);
+  tell({ carry: [box, cursor] }, answers);
 });
 
 /** Gives a parcel to the bank, and returns its answers. */
@@ -260,7 +259,7 @@ async function tendBoxes() {
     const { boxes: here, online } = phone();
     // Not as soon as a line is open: another box may have the same address.
     for (const name of here) lines.get(name).retry = RETRY[0];
-    if (carries) await carry({ boxes, here, exchange, handIn: online && handIn });
+    if (carries) await courier?.carry({ boxes, here, exchange, handIn: online && handIn });
   }
 }
 
@@ -269,21 +268,6 @@ async function knock() {
   for (;;) {
     await pause(KNOCK_EVERY);
     if (phone().digits && lines.get(BANK).socket?.readyState === WebSocket.OPEN) await join(null).catch(() => {});
-  }
-}
-
-/** The device's next request about its cover, and whether it is due. */
-const coverRequest = () => tell({ ask: { path: "/v1/cover/request" } }).answer ?? {};
-
-/** Renews the shop's cover and sends its claims. */
-async function tendCover() {
-  for (let last = {}; ;) {
-    await pause(COVER_EVERY);
-    if (lines.get(BANK).socket?.readyState !== WebSocket.OPEN) continue;
-    const { about, due } = coverRequest();
-    if (!due || (about === last.about && performance.now() < last.at + COVER_RETRY)) continue;
-    last = { about, at: performance.now() };
-    await answer({ path: COVER }).catch(() => {});
   }
 }
 
@@ -302,21 +286,21 @@ async function askDevice(path, body) {
 }
 
 async function answer({ path, body }, patience) {
-  if (path === "/v1/phone") return { answer: { ...phone(), trips: trips().filter((it) => carries && lines.has(it.box)) } };
+  if (path === "/v1/phone") return { answer: { ...phone(), trips: (courier?.trips() ?? []).filter((it) => carries && lines.has(it.box)) } };
   if (path === "/v1/clock/reset") return { answer: resetClock().answer };
   if (path === "/v1/boxes") {
     carries = body.carries;
+    if (carries) courier ??= await import("/page/courier.js").catch(() => {});
     return { answer: callBoxes(body.boxes) };
   }
   if (path === "/v1/bank") return { answer: await askBank(path) };
   if (path.startsWith("/v1/account") || path === "/v1/logins/device" || path === "/v1/counter") {
-    if (path === COVER) body = { about: coverRequest().about };
     if (isClockStale) syncClock();
     const { answer, refused } = tell({ ask: { path: "/v1/bank/request", body: { path, body } } });
     if (refused) return { refused };
     const response = await askBank(answer.path, answer.body, answer.headers, patience);
     // The device needs only these fields of a response, which can be long.
-    const news = path === COVER ? response : { suspended_banks: response?.suspended_banks, cover_number: response?.cover_number, recall_grants: response?.recall_grants };
+    const news = { suspended_banks: response?.suspended_banks, cover_number: response?.cover_number, recall_grants: response?.recall_grants };
     tell({ ask: { path: "/v1/bank/response", body: { path, body: news } } });
     return { answer: response };
   }
@@ -334,7 +318,6 @@ opened.then((said) => {
   connect(BANK);
   knock();
   tendBoxes();
-  tendCover();
   // Whoever comes to a network does not wait, also not for the line of before.
   addEventListener("online", () => lines.forEach((line, name) => { line.retry = RETRY[0]; hangUp(name); connect(name); }));
   // A Wi-Fi without internet may count as none.

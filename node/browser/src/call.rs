@@ -75,9 +75,9 @@ pub enum CallKind {
     /// The named connection has closed.
     Disconnected(String),
     /// Carries data between the bank and the offline village hub on the named connection. The
-    /// binary data holds any bank responses to deliver; the hub's payments follow in a later
-    /// [`Reply::parcel`].
-    Carry(String),
+    /// binary data holds any bank responses to deliver; the part of the hub's parcel at the cursor
+    /// follows in a later [`Reply::parcel`].
+    Carry(String, u32),
     /// The timer set by the last [`Reply::wake_ms`] has fired.
     Tick,
 }
@@ -95,6 +95,9 @@ pub struct Reply {
     /// Number of payments in a bundle (parcel) that this call finished receiving from a village
     /// hub, for delivery to the bank. The bundle is the rest of the binary data.
     pub parcel: Option<u32>,
+    /// The cursor of that parcel's next part, if it has one.
+    #[serde(default)]
+    pub next_part: Option<u32>,
     /// The response for the page, on success.
     pub answer: Option<Value>,
     /// The error for the page, on failure.

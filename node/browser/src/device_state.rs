@@ -250,6 +250,7 @@ impl DeviceState {
                     let items = parcel.items.iter().map(Vec::as_slice);
                     let packed = container::encode(items).ok().filter(|_| !parcel.items.is_empty());
                     reply.set_parcel(parcel.payments, &packed.unwrap_or_default());
+                    reply.next_part = parcel.next;
                 }
             }
             Some(Event::Message(bytes)) => {
@@ -268,7 +269,7 @@ impl DeviceState {
     pub(crate) fn carry(
         &mut self,
         at: &CallContext,
-        line: &str,
+        (line, cursor): (&str, u32),
         answers: &[u8],
         reply: &mut Reply,
     ) {
@@ -276,7 +277,7 @@ impl DeviceState {
             return;
         };
         let answers = container::decode(answers).map(|contents| contents.items);
-        for message in parcel::leave(answers.unwrap_or_default()) {
+        for message in parcel::leave(answers.unwrap_or_default(), cursor) {
             link.send_message(at, line, &message, reply);
         }
     }

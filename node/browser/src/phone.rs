@@ -97,8 +97,8 @@ impl Phone {
             CallKind::Disconnected(line) => {
                 self.with_device(|member, log| member.disconnect(&mut at, &line, log, &mut reply))
             }
-            CallKind::Carry(line) => {
-                self.with_device(|member, _| member.carry(&at, &line, bytes, &mut reply))
+            CallKind::Carry(line, cursor) => {
+                self.with_device(|member, _| member.carry(&at, (&line, cursor), bytes, &mut reply))
             }
             CallKind::Tick => self.with_device(|member, log| member.tick(&mut at, log, &mut reply)),
         };

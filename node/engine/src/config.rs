@@ -2,6 +2,10 @@
 
 use crate::limits::{LINKS_MAX, RESIDENT_AUTHORS_MAX, SYNC_INTERVAL_MS};
 
+/// Whether this build can serve other devices, as a box, a gateway or an archive node does. A
+/// browser accepts no connections, so the compiler can leave that code out of the web wallet.
+pub(crate) const CAN_SERVE: bool = !cfg!(target_family = "wasm");
+
 /// Engine settings. The defaults suit a node that replicates all authors.
 #[derive(Clone, Debug)]
 pub struct Config {

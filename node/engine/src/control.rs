@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::cover::ClaimError;
 use hundi_ledger::id::{AuthorId, BankNumber, Hash, Signature};
+use hundi_ledger::mail::Request;
 use hundi_ledger::replica::Key;
 
 /// An instruction for [`crate::Engine::control`]. Instructions are not persisted unless stated, so
@@ -64,8 +65,8 @@ pub enum Control {
         /// The payment, as an encoded item.
         entry: Vec<u8>,
     },
-    /// Asks wallets to resubmit their settled payments, because the bank was restored from a backup
-    /// and may have lost some.
+    /// Tells wallets that the bank was restored from a backup, so that they fetch a notice and
+    /// resubmit their settled payments.
     Restored {
         /// The time of the restore, in Unix seconds. A wallet resubmits once for each value.
         at: u32,
@@ -148,6 +149,19 @@ pub enum Control {
         /// The note's name, and the start of its text. The payment's ID is appended.
         note: (String, String),
     },
+    /// Persists a complaint or a loss report, and mails it until the bank answers. Does nothing if
+    /// [`crate::limits::REPORTS_MAX`] are unanswered.
+    Report {
+        /// The request.
+        request: Request,
+    },
+    /// Sends a notice of this gateway's bank.
+    Notice {
+        /// The link of its [`crate::Event::Dispatch`]. `None` sends it to its device, if connected.
+        link: Option<LinkId>,
+        /// The notice, encoded.
+        bytes: Vec<u8>,
+    },
 }
 
 /// The role of a link's peer, as established by the driver.
@@ -190,6 +204,10 @@ pub struct MeshStatus {
     /// Number of other payers whose payments this device has yet to upload, because its mobile data
     /// budget is used up.
     pub payers_waiting: usize,
+    /// Number of other devices' dispatch pages for which this node has yet to fetch a notice.
+    pub dispatches_waiting: usize,
+    /// Number of notices that it holds for other devices.
+    pub notices_waiting: usize,
     /// The keys of the listed peers that may be archive nodes, but get no customer's records
     /// because [`Control::Archives`] does not name them.
     pub unnamed_archives: Vec<AuthorId>,

@@ -1,7 +1,7 @@
 //! Shop cover as a device sees it: what its bank guarantees, and what it has to claim.
 //!
-//! A driver sends each due [`CoverExchange`] to the bank, and passes the response back as
-//! [`crate::Control::Cover`].
+//! Cover and claims travel as [mail](crate::mail). A driver that reaches the bank only by HTTP can
+//! send each due [`CoverExchange`] instead, and pass the response back as [`crate::Control::Cover`].
 
 use crate::engine::Engine;
 use alloc::vec::Vec;

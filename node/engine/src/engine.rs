@@ -11,6 +11,7 @@ mod control;
 mod inbound;
 mod ingest;
 mod interbank;
+mod mail;
 mod query;
 mod wallet_effects;
 
@@ -23,6 +24,7 @@ use crate::input::{Command, Input, Source};
 use crate::limit_counters::CapCounters;
 use crate::limits::PUBLISH_ITEMS_MAX;
 use crate::links::{self, Interbank, Links, Neighbours};
+use crate::mail_store::MailStore;
 use crate::mailbox::Mailbox;
 use crate::mesh_state::MeshState;
 use crate::message::TAG_OFFER;
@@ -53,6 +55,7 @@ pub struct Engine {
     wallet: Option<Wallet>,
     links: Links,
     mailbox: Option<Mailbox>,
+    mail: MailStore,
     retention: Retention,
     outbox: Outbox,
     notes: Notes,
@@ -70,6 +73,7 @@ pub struct Engine {
 /// The stored state of the components other than the relay and the wallet.
 pub(crate) struct StoredComponents {
     mailbox: Mailbox,
+    mail: MailStore,
     mesh_state: MeshState,
     retention: Retention,
     outbox: Outbox,
@@ -84,6 +88,7 @@ impl StoredComponents {
     pub(crate) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
         Ok(Self {
             mailbox: Mailbox::take(state)?,
+            mail: MailStore::take(state)?,
             mesh_state: MeshState::take(state)?,
             retention: Retention::take(state)?,
             outbox: Outbox::take(state)?,
@@ -105,6 +110,7 @@ impl Engine {
     ) -> Self {
         let StoredComponents {
             mailbox: post,
+            mail,
             mesh_state,
             mut retention,
             outbox,
@@ -127,6 +133,7 @@ impl Engine {
             wallet,
             links,
             mailbox: post,
+            mail,
             retention,
             outbox,
             notes,
@@ -231,6 +238,7 @@ impl Engine {
             self.with_wallet(&mut step, Wallet::repair);
         }
         act(self, &mut step);
+        self.post_new_requests(&mut step);
         self.evict(&mut step);
         for id in step.changed_payments() {
             self.notes.log_change(&mut step, id.to_string());

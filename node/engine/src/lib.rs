@@ -241,6 +241,7 @@
 //! - **Replica**: all items that a node holds. Sync sessions make peers converge on its *core*. The
 //!   rest is a best-effort *cache*.
 //! - **Offer**: a payment bundled with the records that its payee needs to verify it offline.
+//! - **Mail**: sealed messages between a device and its bank, which boxes and couriers carry.
 //! - **Gateway**: a bank's own node.
 //! - **Village**: a named group of nodes that replicate each other's records by radio. Its hub, or
 //!   *box*, serves web wallets that have no internet access.
@@ -263,6 +264,8 @@ mod limit_counters;
 pub mod limits;
 mod links;
 mod loader;
+pub mod mail;
+mod mail_store;
 mod mailbox;
 mod mesh_state;
 mod message;

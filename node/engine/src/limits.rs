@@ -135,9 +135,9 @@ pub const RESIDENT_AUTHORS_MAX: usize = 4096;
 /// while they are being rebuilt. It keeps a write batch to a few MB.
 pub const SUMMARIES_PER_CALL_MAX: usize = 8192;
 
-/// Maximum number of payments and acknowledgements in a village hub's mailbox: enough for one week
-/// in a large village. Most take half a KB.
-pub const LETTERS_MAX: usize = 16_384;
+/// Maximum number of payments and acknowledgements in a village hub's mailbox: two weeks of 2,000
+/// people who each pay twice a day. Most take half a KB.
+pub const LETTERS_MAX: usize = 65_536;
 
 /// Maximum number of one payer's payments that may wait in a village hub's mailbox. It is twice the
 /// number of log entries that relays store per author.
@@ -163,9 +163,13 @@ pub const LETTER_TO_WHOMEVER_KEPT_S: u32 = 3 * 24 * 3600;
 /// grants from the bank. It is twice the size of a large village.
 pub const VILLAGERS_MAX: usize = 4096;
 
-/// Maximum total size of the items that a village hub hands to one courier (a phone that carries
-/// them to the bank), in bytes: about 2,000 payments. The next courier takes the rest.
+/// Maximum size of one part of a parcel, which a courier carries from a village hub to the bank, in
+/// bytes. A part ends after the person whose items fill half of it, about 1,000 payments.
 pub const PARCEL_BYTES_MAX: usize = 1 << 20;
+
+/// Maximum number of people in one part of a parcel. It bounds the time that the bank needs to
+/// answer, and keeps the answer near 1 MB.
+pub(crate) const PARCEL_AUTHORS_MAX: usize = 250;
 
 /// Maximum bytes of non-local payers' records in a bundle that a phone carries from a village hub
 /// to the bank. The hub may hold such records for a whole bank's customers, and the phone's network
@@ -175,6 +179,34 @@ pub const PARCEL_OTHERS_BYTES_MAX: usize = 64 * 1024;
 /// Minimum interval between one phone's requests to a village hub for payments to carry to the
 /// bank, in milliseconds. Serving a request scans every author's records.
 pub const PARCEL_EVERY_MS: u64 = 2_000;
+
+/// Maximum size of the mail that a node holds, in bytes: twice what 2,000 people exchange on a trip.
+pub const MAIL_BYTES_MAX: usize = 8 << 20;
+
+/// How long a box keeps mail after it was last offered, in seconds: two missed fortnightly trips.
+pub(crate) const BOX_MAIL_KEPT_S: u32 = 60 * 24 * 3600;
+
+/// How long a courier keeps mail after it was last offered, in seconds: one missed fortnightly trip.
+pub(crate) const COURIER_MAIL_KEPT_S: u32 = 30 * 24 * 3600;
+
+/// How long after its last link to a gateway a node collects a box's dispatches, in seconds.
+pub(crate) const COURIER_S: u32 = 30 * 24 * 3600;
+
+/// The number of pieces of mail that are sent before the peer must ask for more.
+pub(crate) const MAIL_WINDOW: usize = 64;
+
+/// How far a dispatch's epoch may exceed that of its carrier's bulletin. A copy of a phone cannot
+/// then displace its dispatches for longer than one trip.
+pub(crate) const MAIL_EPOCHS_AHEAD_MAX: u32 = 60;
+
+/// The age at which news is fetched again from a gateway, in seconds.
+pub(crate) const NEWS_AGE_S: u32 = 24 * 3600;
+
+/// Maximum number of a device's complaints and loss reports that wait for an answer.
+pub const REPORTS_MAX: usize = 10;
+
+/// Maximum size of a complaint, in bytes.
+pub const COMPLAINT_BYTES_MAX: usize = 4_000;
 
 /// Maximum number of authors that one link to a gateway follows (subscribes to): a large village
 /// and its visitors.

@@ -13,6 +13,7 @@ mod fan_out;
 mod gateways;
 mod interbank;
 mod link;
+mod mail;
 mod neighbours;
 mod notifications;
 mod peer;
@@ -28,23 +29,25 @@ pub(crate) use archive::take_archive_row;
 pub(crate) use data_budget::Usage;
 pub(crate) use interbank::{Interbank, has_open_entries};
 pub(crate) use link::Link;
+pub(crate) use mail::MailPolicy;
 pub(crate) use neighbours::{NEIGHBOUR_PREFIX, Neighbours, lacks_limit};
 pub use peer::Peer;
 pub(crate) use push::alert_grant;
 
-use crate::config::Config;
+use crate::config::{CAN_SERVE, Config};
 use crate::control::LinkRole;
 use crate::input::{LinkId, LinkKind};
 use crate::key_proof;
 use crate::limit_counters::Cap;
 use crate::limits::{CROWD_MAX, LINKS_MAX};
-use crate::message::{KeyProof, Message, PaymentAck, Reply, TAG_SYNC_LAST};
+use crate::message::{KeyProof, MailMessage, Message, PaymentAck, Reply, TAG_SYNC_LAST};
 use crate::output::{CloseReason, Event, Output, Payload, Published};
 use crate::step::Step;
 use alloc::vec::Vec;
 use data_budget::Carrier;
 use fan_out::LinkTable;
 use hundi_ledger::id::{AuthorId, BankNumber, Hash, NetworkId};
+use hundi_ledger::mail::is_mail;
 use hundi_ledger::offer::Offer;
 use hundi_ledger::replica::Replica;
 use hundi_ledger::seal::card::SEALED_BYTES;
@@ -68,6 +71,8 @@ pub(crate) enum PeerMessage {
     Offer(Offer),
     /// A payee's reply that it cannot yet accept or refuse a payment.
     NotNow { entry: Hash, reason: DeferReason },
+    /// A message that moves mail.
+    Mail(MailMessage),
     /// A web wallet's request to this hub's mailbox.
     Mailbox(MailboxRequest),
     /// A payment that another gateway has addressed to `payee`.
@@ -95,8 +100,8 @@ pub(crate) enum MailboxRequest {
     Answered(PaymentAck),
     /// The wallet's bank-signed name (name card), encrypted for a payee.
     Card { payee: AuthorId, sealed: [u8; SEALED_BYTES] },
-    /// A request for the hub's pending payments, which the wallet will carry to the bank.
-    Courier,
+    /// A request for the part of the hub's parcel that starts at `cursor`.
+    Courier { cursor: u32 },
 }
 
 pub(crate) struct Links {
@@ -205,11 +210,11 @@ impl Links {
     ) -> Option<PeerMessage> {
         self.confirm_notification(step.now_ms, id, bytes);
         let (is_interbank, filters) = (self.supports_interbank(replica), self.filters());
-        let link = self.links.get_mut(&id)?;
+        let (bank, link) = (self.gateway_bank(), self.links.get_mut(&id)?);
         link.last_received_ms = step.now_ms;
         let (mesh, is_page) = (link.kind != LinkKind::Payment, link.is_web_wallet());
         let (is_box, is_trusted) = (link.is_box(), link.is_trusted());
-        let (is_gateway, was_proven) = (mesh && self.gateway.is_some(), link.proven.is_some());
+        let (is_gateway, was_proven) = (mesh && bank.is_some(), link.proven.is_some());
         match bytes.first() {
             Some(1..=TAG_SYNC_LAST) if !mesh => {}
             Some(&TAG_ITEM) if link.session.is_none() => {
@@ -236,11 +241,11 @@ impl Links {
                     return None;
                 }
                 Ok(Message::GatewayProof(proof))
-                    if mesh && self.accept_gateway_proof(step, replica, id, proof) =>
+                    if CAN_SERVE && mesh && self.accept_gateway_proof(step, replica, id, proof) =>
                 {
                     return None;
                 }
-                Ok(Message::Interbank(message)) if mesh && is_interbank => {
+                Ok(Message::Interbank(message)) if CAN_SERVE && mesh && is_interbank => {
                     return self.handle_interbank(step, replica, id, message);
                 }
                 // Do not penalise a sender that has not authenticated as a gateway yet. It may have
@@ -250,8 +255,9 @@ impl Links {
                     return is_trusted.then_some(PeerMessage::Routed { payee, offer });
                 }
                 Ok(Message::Restored { at }) if mesh && !is_gateway => {
-                    return self.handle_restore(id, at).then_some(PeerMessage::Restored(at));
+                    return Some(PeerMessage::Restored(at));
                 }
+                Ok(Message::Mail(message)) if mesh => return Some(PeerMessage::Mail(message)),
                 Ok(Message::Village(village))
                     if self.handle_village(step, replica, id, village) =>
                 {
@@ -269,11 +275,14 @@ impl Links {
                 Ok(Message::Answered(said)) if is_page => {
                     return Some(PeerMessage::Mailbox(MailboxRequest::Answered(said)));
                 }
+                Ok(Message::ParcelItem(item)) if is_page && is_mail(&item) => {
+                    return Some(PeerMessage::Mail(MailMessage::Post(item)));
+                }
                 Ok(Message::ParcelItem(item)) if is_page => {
                     return Some(PeerMessage::Item(item.to_vec()));
                 }
-                Ok(Message::ParcelEnd { .. }) if is_page => {
-                    return Some(PeerMessage::Mailbox(MailboxRequest::Courier));
+                Ok(Message::ParcelEnd(cursor)) if is_page => {
+                    return Some(PeerMessage::Mailbox(MailboxRequest::Courier { cursor }));
                 }
                 Ok(_) | Err(_) => {}
             },
@@ -354,7 +363,7 @@ impl Links {
         }
     }
 
-    fn penalise(&mut self, step: &mut Step<'_>, id: LinkId) {
+    pub(crate) fn penalise(&mut self, step: &mut Step<'_>, id: LinkId) {
         let closes =
             self.links.get_mut(&id).is_some_and(|link| link.misbehaviour.count(step.now_ms));
         if closes {

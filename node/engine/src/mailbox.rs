@@ -248,10 +248,12 @@ impl Mailbox {
             }
             _ => false,
         };
-        if !matches!(new_key, Key::Checkpoint(_) | Key::Bulletin(_)) {
-            return;
-        }
-        let served = self.letters.iter().filter(|(it, letter)| is_obsolete(it, letter));
+        let letters = match new_key {
+            Key::Checkpoint(payer) => Vec::from_iter(self.letters.of_payer(&payer)),
+            Key::Bulletin(_) => Vec::from_iter(self.letters.iter()),
+            _ => return,
+        };
+        let served = letters.into_iter().filter(|(it, letter)| is_obsolete(it, letter));
         let gone = served.map(|(address, _)| *address).filter(|it| !context.is_undecided(it));
         for address in gone.collect::<Vec<_>>() {
             self.letters.remove(context.step, &address);

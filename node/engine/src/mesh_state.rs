@@ -5,7 +5,6 @@ use crate::links::Usage;
 use crate::step::Step;
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
-use hundi_ledger::codec;
 
 const KEY: &[u8] = b"mesh";
 
@@ -15,9 +14,6 @@ pub(crate) struct MeshState {
     /// in Unix seconds by its bank's clock.
     pub(crate) alerts_as_of: Option<u32>,
     pub(crate) usage: Usage,
-    /// When the bank was restored from a backup, in Unix seconds. It is set once this device has
-    /// resubmitted its payments after that restore, and is 0 before any.
-    pub(crate) resubmitted_for: u32,
 }
 
 impl MeshState {
@@ -27,10 +23,8 @@ impl MeshState {
             return Ok(Self::default());
         };
         let (key, bytes) = state.remove(at);
-        // The first format version lacks the last field.
-        let padded = [&bytes[..], &[0; 4]].concat();
-        let decode = |bytes: &[u8]| codec::decode(bytes, bytes.len());
-        decode(&bytes).or_else(|_| decode(&padded)).map_err(|_| LoadError::State(key))
+        // Release 0.2.0 appended a field that is no longer used.
+        Self::deserialize(&mut &bytes[..]).map_err(|_| LoadError::State(key))
     }
 
     /// Replaces the state with `new`, and persists it if it changed.
@@ -44,10 +38,11 @@ impl MeshState {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use hundi_ledger::codec;
 
     #[test]
-    fn state_stored_in_first_format_version_still_loads() {
-        let stored = codec::encode(&(Some(7_u32), Usage::default()));
+    fn state_with_a_further_field_loads() {
+        let stored = codec::encode(&(Some(7_u32), Usage::default(), 9_u32));
         let state = MeshState::take(&mut alloc::vec![(KEY.to_vec(), stored)]).unwrap();
         assert_eq!(state, MeshState { alerts_as_of: Some(7), ..MeshState::default() });
     }

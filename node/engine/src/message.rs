@@ -3,7 +3,7 @@
 //!
 //! Mailbox messages, and the bundles that phones carry to the bank, pass only between a web wallet
 //! and a village hub. Tag 27 goes only to a peer at which villages (local replication groups)
-//! apply, and tag 28 only to one that routes between banks.
+//! apply, tag 28 only to one that routes between banks, and tag 29 only to one that supports mail.
 
 pub(crate) mod interbank;
 
@@ -31,6 +31,7 @@ const TAG_CARD: u8 = 25;
 const TAG_RESTORED: u8 = 26;
 const TAG_VILLAGE: u8 = 27;
 const TAG_INTERBANK: u8 = 28;
+pub(crate) const TAG_MAIL: u8 = 29;
 
 /// The tag of a sync session's opening message.
 pub(crate) const TAG_SYNC_OPEN: u8 = 1;
@@ -84,6 +85,23 @@ pub(crate) struct GatewayProof {
     pub(crate) signature: Signature,
 }
 
+/// A message that moves [mail](hundi_ledger::mail).
+#[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub(crate) enum MailMessage {
+    /// One piece of mail.
+    Post(List<u8, ITEM_BYTES_MAX>),
+    /// The sender has stored its notice of this page and rank, so the carrier can delete it.
+    Received { page: u8, rank: (u32, u64) },
+    /// The sender is a courier and asks a box for its dispatches, or is a box and asks for all mail.
+    Collect { is_box: bool },
+    /// The sender has more mail, which it sends after `Continue`.
+    More,
+    /// The answer to `More`.
+    Continue,
+    /// The parcel that ends next has a further part, which starts at this cursor.
+    NextPart(u32),
+}
+
 #[allow(clippy::large_enum_variant)] // Short-lived.
 pub(crate) enum Message {
     Offer(Offer),
@@ -98,11 +116,9 @@ pub(crate) enum Message {
     /// One item of a bundle that a phone carries from a village hub to the bank, or of the bank's
     /// response that it carries back.
     ParcelItem(List<u8, ITEM_BYTES_MAX>),
-    /// Marks the end of a series of `ParcelItem` messages. When a phone sends it, the hub replies
-    /// with the items that the phone should carry to the bank.
-    ParcelEnd {
-        payments: u32,
-    },
+    /// Marks the end of a series of `ParcelItem` messages. From a hub, it has the number of
+    /// payments among them. From a phone, it has the cursor of the part that the phone asks for.
+    ParcelEnd(u32),
     Watch(List<Watched, WATCHED_PER_MESSAGE_MAX>),
     GatewayProof(GatewayProof),
     /// A payer's encrypted, bank-signed name. `party` is the payee when a web wallet sends it, and
@@ -118,6 +134,7 @@ pub(crate) enum Message {
     /// The id of the sender's village (local replication group), or zeros if it has none.
     Village([u8; 8]),
     Interbank(InterbankMessage),
+    Mail(MailMessage),
 }
 
 impl Message {
@@ -133,9 +150,7 @@ impl Message {
             }
             TAG_ANSWERED => Message::Answered(codec::decode(rest, MESSAGE_BYTES_MAX)?),
             TAG_PARCEL_ITEM => Message::ParcelItem(codec::decode(rest, MESSAGE_BYTES_MAX)?),
-            TAG_PARCEL_END => {
-                Message::ParcelEnd { payments: codec::decode(rest, MESSAGE_BYTES_MAX)? }
-            }
+            TAG_PARCEL_END => Message::ParcelEnd(codec::decode(rest, MESSAGE_BYTES_MAX)?),
             TAG_WATCH => Message::Watch(codec::decode(rest, MESSAGE_BYTES_MAX)?),
             TAG_GATEWAY_PROOF => Message::GatewayProof(codec::decode(rest, MESSAGE_BYTES_MAX)?),
             TAG_CARD => {
@@ -145,6 +160,7 @@ impl Message {
             TAG_RESTORED => Message::Restored { at: codec::decode(rest, MESSAGE_BYTES_MAX)? },
             TAG_VILLAGE => Message::Village(codec::decode(rest, MESSAGE_BYTES_MAX)?),
             TAG_INTERBANK => Message::Interbank(codec::decode(rest, MESSAGE_BYTES_MAX)?),
+            TAG_MAIL => Message::Mail(codec::decode(rest, MESSAGE_BYTES_MAX)?),
             other => return Err(DecodeError::Tag(other)),
         })
     }
@@ -157,13 +173,14 @@ impl Message {
             Message::Post { payee, offer } => (TAG_POST, codec::encode(&(payee, offer))),
             Message::Answered(said) => (TAG_ANSWERED, codec::encode(said)),
             Message::ParcelItem(item) => (TAG_PARCEL_ITEM, codec::encode(item)),
-            Message::ParcelEnd { payments } => (TAG_PARCEL_END, codec::encode(payments)),
+            Message::ParcelEnd(number) => (TAG_PARCEL_END, codec::encode(number)),
             Message::Watch(watched) => (TAG_WATCH, codec::encode(watched)),
             Message::GatewayProof(proof) => (TAG_GATEWAY_PROOF, codec::encode(proof)),
             Message::Card { party, sealed } => (TAG_CARD, codec::encode(&(party, sealed))),
             Message::Restored { at } => (TAG_RESTORED, codec::encode(at)),
             Message::Village(id) => (TAG_VILLAGE, codec::encode(id)),
             Message::Interbank(message) => (TAG_INTERBANK, codec::encode(message)),
+            Message::Mail(message) => (TAG_MAIL, codec::encode(message)),
         };
         let mut bytes = alloc::vec![tag];
         bytes.extend_from_slice(&rest);
@@ -187,6 +204,7 @@ mod tests {
             Message::GatewayProof(proof),
             Message::Restored { at: 6 },
             Message::Village([7; 8]),
+            Message::Mail(MailMessage::Received { page: 1, rank: (2, 3) }),
             Message::Interbank(InterbankMessage::ReceiptStored {
                 signer: author,
                 id: Hash([8; 32]),

@@ -185,6 +185,16 @@ pub enum Event {
         /// Whether both peers ended with the same records, according to their hashes.
         in_sync: bool,
     },
+    /// A correctly signed dispatch has reached this gateway. Its bank should answer with
+    /// [`crate::Control::Notice`]. If it does not, the peer sends the dispatch again.
+    Dispatch {
+        /// The peer that has brought it.
+        link: LinkId,
+        /// The dispatch's page, encoded.
+        bytes: Vec<u8>,
+    },
+    /// The wallet has read a notice from its bank. See [`crate::Engine::mail`].
+    Notice,
 }
 
 /// An action for the driver to execute.

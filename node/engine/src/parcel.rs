@@ -4,11 +4,14 @@
 //! Both bypass the courier's own engine. Its driver sends the messages from [`leave`] on the link
 //! to the hub, and reassembles the hub's parcel with [`ParcelReceiver`]. At the bank,
 //! [`Engine::answers`] builds the response.
+//!
+//! A large parcel has several parts, each with whole people's items. A courier can ask for any part
+//! by its cursor, and upload the parts separately.
 
 use crate::engine::Engine;
 use crate::limits::PARCEL_BYTES_MAX;
 use crate::links::{entitles, is_late, lacks_limit, newer_grants};
-use crate::message::{Message, TAG_PARCEL_END, TAG_PARCEL_ITEM};
+use crate::message::{MailMessage, Message, TAG_MAIL, TAG_PARCEL_END, TAG_PARCEL_ITEM};
 use alloc::vec::Vec;
 use hundi_ledger::codec::List;
 use hundi_ledger::id::{AuthorId, Hash};
@@ -25,17 +28,25 @@ pub struct Parcel {
     pub items: Vec<Vec<u8>>,
     /// The number of payments among the items, as claimed by the hub.
     pub payments: u32,
+    /// The cursor of the next part, if there is one.
+    pub next: Option<u32>,
 }
+
+/// The cursor of a parcel's first part.
+pub const FIRST_PART: u32 = 0;
+/// The cursor that asks for an empty parcel, only to confirm that answers are stored.
+pub const NO_PART: u32 = u32::MAX;
 
 pub(crate) fn messages(parcel: Parcel) -> impl Iterator<Item = Message> {
     let items = parcel.items.into_iter().filter_map(|item| List::new(item).ok());
-    items.map(Message::ParcelItem).chain([Message::ParcelEnd { payments: parcel.payments }])
+    let next = parcel.next.map(|it| Message::Mail(MailMessage::NextPart(it)));
+    items.map(Message::ParcelItem).chain(next).chain([Message::ParcelEnd(parcel.payments)])
 }
 
-/// Returns the messages that deliver the bank's `answers` to a village hub and request its next
-/// batch of items for the bank. That batch's arrival confirms that the hub has stored the answers.
-pub fn leave(answers: Vec<Vec<u8>>) -> impl Iterator<Item = Vec<u8>> {
-    messages(Parcel { items: answers, payments: 0 }).map(|message| message.encode())
+/// Returns the messages that deliver the bank's `answers` to a village hub, and request the part of
+/// its parcel at `cursor`. That part's arrival confirms that the hub has stored the answers.
+pub fn leave(answers: Vec<Vec<u8>>, cursor: u32) -> impl Iterator<Item = Vec<u8>> {
+    messages(Parcel { items: answers, payments: cursor, next: None }).map(|it| it.encode())
 }
 
 /// Reassembles a [`Parcel`] from a hub's messages.
@@ -43,13 +54,19 @@ pub fn leave(answers: Vec<Vec<u8>>) -> impl Iterator<Item = Vec<u8>> {
 pub struct ParcelReceiver {
     items: Vec<Vec<u8>>,
     bytes: usize,
+    next: Option<u32>,
 }
 
 impl ParcelReceiver {
     /// Returns whether a message from a village hub is part of a batch to carry to the bank. If so,
     /// pass it to [`ParcelReceiver::take`] instead of the engine.
     pub fn is_piece(message: &[u8]) -> bool {
-        matches!(message.first(), Some(&(TAG_PARCEL_ITEM | TAG_PARCEL_END)))
+        match message.first() {
+            Some(&TAG_MAIL) => {
+                matches!(Message::decode(message), Ok(Message::Mail(MailMessage::NextPart(_))))
+            }
+            tag => matches!(tag, Some(&(TAG_PARCEL_ITEM | TAG_PARCEL_END))),
+        }
     }
 
     /// Consumes one message, and returns the complete batch of items after the last. Items beyond
@@ -61,8 +78,13 @@ impl ParcelReceiver {
                 self.items.extend((self.bytes <= PARCEL_BYTES_MAX).then(|| item.to_vec()));
                 None
             }
-            Message::ParcelEnd { payments } => {
-                Some(Parcel { items: core::mem::take(self).items, payments })
+            Message::Mail(MailMessage::NextPart(next)) => {
+                self.next = Some(next);
+                None
+            }
+            Message::ParcelEnd(payments) => {
+                let Self { items, next, .. } = core::mem::take(self);
+                Some(Parcel { items, payments, next })
             }
             _ => None,
         }

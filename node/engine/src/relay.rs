@@ -16,6 +16,7 @@ use crate::output::Published;
 use crate::step::Step;
 use alloc::vec::Vec;
 use hundi_ledger::id::{AuthorId, Hash};
+use hundi_ledger::mail::{self, Envelope};
 use hundi_ledger::record::entry::{Entry, SignedHeader};
 use hundi_ledger::record::item::{Item, Subject};
 use hundi_ledger::record::proof::{Claim, Proof};
@@ -146,6 +147,13 @@ impl Relay {
     /// Verifies the previous entry's header, which a payer sends along with a payment.
     pub(crate) fn verify_header(&mut self, header: SignedHeader) -> Option<Verified<SignedHeader>> {
         header.verify_with(&self.replica.network(), &mut self.verifier).ok()
+    }
+
+    pub(crate) fn verify_mail(
+        &mut self,
+        mail: Signed<Envelope>,
+    ) -> Result<Signed<Envelope>, VerifyError> {
+        mail::verify(mail, self.replica.trust(), &mut self.verifier)
     }
 
     /// Verifies a double-spend proof or a bank-signed record. For one that is already stored,

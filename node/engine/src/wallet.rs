@@ -20,6 +20,7 @@ mod effect;
 mod evidence;
 mod load;
 mod lookup;
+mod mail;
 mod names;
 mod offer;
 mod parts;
@@ -158,6 +159,7 @@ pub(crate) struct Wallet {
     /// The banks whose customers' payments are declined.
     suspended: SortedSet<BankNumber>,
     coverage: cover::Coverage,
+    correspondence: mail::Correspondence,
     names: Names,
     shared: SharedSecrets,
     /// The encryption key of each unfinished outgoing payment, by entry id. It is needed to decrypt
@@ -195,6 +197,7 @@ impl Wallet {
             recent_checkpoints: VecDeque::new(),
             suspended: SortedSet::new(),
             coverage: cover::Coverage::default(),
+            correspondence: mail::Correspondence::default(),
             names: Names::default(),
             shared: SharedSecrets::new(SHARED_SECRETS_MAX),
             content: SortedMap::new(),

@@ -398,6 +398,8 @@ impl Daemon {
         let (mut health, (alerts, status)) = (MeshHealth::default(), query.await?);
         health.alerts = alerts;
         health.is_archive = status.is_archive;
+        health.mail_for_bank = status.dispatches_waiting as u64;
+        health.mail_for_devices = status.notices_waiting as u64;
         health.village = self.village().0.as_ref().map(ToString::to_string);
         let own = [
             ("send_queue", &self.counters.send_queue),

@@ -15,6 +15,7 @@ pub mod duration;
 pub mod enrolment;
 pub mod flow;
 pub mod link;
+mod mail;
 pub mod money;
 mod multi_part;
 pub mod online;

@@ -2,7 +2,7 @@
 
 use crate::flow::FlowHandler;
 use crate::wallet::Order;
-use crate::{Refusal, app, codes, cover, payment_route, receipts, version, wallet};
+use crate::{Refusal, app, codes, cover, mail, payment_route, receipts, version, wallet};
 use hundi_api::Typed;
 use hundi_api::app::ListQuery;
 use hundi_api::codes::Code;
@@ -139,6 +139,12 @@ pub fn all<D: Driver>(driver: D) -> D {
         })
         .read("/v1/cover/request", "Get the device's next request about its cover", |it, ()| {
             Ok(cover::request(it.engine))
+        })
+        .read("/v1/mail", "Get the date of the bank's last news, and the reports", |it, ()| {
+            mail::status(it.engine)
+        })
+        .control("/v1/mail/reports", "Mail a complaint, or report a lost phone", |it, report| {
+            mail::report(it.engine, report)
         })
         .act("/v1/close", "Close the offline limit", wallet::close)
         .change("/v1/limit", "Request a new offline limit", |_, body| wallet::limit(body))

@@ -5,7 +5,6 @@ use super::wallet::daemon_time;
 use clap::{Args, ValueEnum};
 use hundi_api::Done;
 use hundi_api::cover::{CoverRequest, CoverResponse, CoverStatus};
-use hundi_node::bank::Membership;
 use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report, paragraph};
 use hundi_node::duration::in_words;
@@ -19,7 +18,7 @@ pub(super) struct CoverArgs {
     /// Which offline sales to accept.
     #[arg(long, value_name = "SALES")]
     accept: Option<Accept>,
-    /// Your bank's public URL, to renew the cover and claim now. Not needed after `join`.
+    /// Your bank's public URL, to renew the cover and claim now, without mail.
     #[arg(long, env = "HUNDI_BANK_URL", value_name = "URL")]
     bank: Option<String>,
 }
@@ -33,7 +32,7 @@ enum Accept {
 }
 
 pub(super) fn execute(home: &Home, args: &CoverArgs) -> Result<Report, Failure> {
-    let (client, has_joined) = (Client::find_started(home)?, Membership::origin(home)?.is_some());
+    let client = Client::find_started(home)?;
     if let Some(accept) = args.accept {
         let _: Done = client
             .post("/v1/cover", &json!({ "guaranteed_only": accept == Accept::Guaranteed }))?;
@@ -45,14 +44,7 @@ pub(super) fn execute(home: &Home, args: &CoverArgs) -> Result<Report, Failure> 
         drop(client.post::<Value>(ROUTE, &Done {}));
     }
     let status: Response<CoverStatus> = client.get("/v1/cover")?;
-    let mut shown = render(&status, daemon_time(&client));
-    if !has_joined && args.bank.is_none() {
-        shown += &paragraph(
-            "",
-            "This device has not joined its bank, so it renews and claims only with `hundi cover --bank URL`.",
-        );
-    }
-    Ok(Report::answered(shown, &status))
+    Ok(Report::answered(render(&status, daemon_time(&client)), &status))
 }
 
 /// Carries the daemon's requests to the bank, for as long as each response changes the next one.
@@ -103,7 +95,7 @@ fn render(status: &CoverStatus, now: u64) -> String {
         ),
     }];
     if status.claims_due > 0 {
-        notes.push(format!("Claims waiting for a connection: {}.", status.claims_due));
+        notes.push(format!("Claims waiting for a connection or a courier: {}.", status.claims_due));
     }
     notes.push(match status.guaranteed_only {
         true if status.next_sale_minor == 0 => {

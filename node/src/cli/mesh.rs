@@ -69,6 +69,10 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
         shown +=
             &paragraph("archive   ", "holds a bank's records, and shares them as its gateway does");
     }
+    if mesh.mail_for_bank + mesh.mail_for_devices > 0 {
+        let (out, back) = (mesh.mail_for_bank, mesh.mail_for_devices);
+        shown += &paragraph("mail      ", &format!("{out} for the bank, {back} for other devices"));
+    }
     shown += &(paragraph("alerts    ", &alerts) + &limits_reached(&mesh.limits_reached));
     shown += &match &status.bluetooth {
         None => String::new(),

@@ -14,6 +14,7 @@ use hundi_ledger::request::PaymentRequest;
 use hundi_node::client::{Client, ClientError, Response};
 use hundi_node::command_line::{EXIT_REFUSED, Failure, Report, paragraph, tell};
 use hundi_node::daemon::Clock;
+use hundi_node::duration::in_words;
 use hundi_node::money::{self, ParseMoneyError};
 use serde_json::json;
 use std::time::{Duration, Instant};
@@ -303,7 +304,11 @@ pub(super) fn balance(client: &Client) -> Result<Report, Failure> {
     let shown = String::from_iter(rows.map(|(name, minor)| {
         format!("{name:<24}{:>16} {currency}\n", money::show_number(minor, currency))
     }));
-    Ok(Report::answered(shown + &describe_expiry(client, &balance), &balance))
+    let news_at = wallet.last_known_at.filter(|_| !is_fresh);
+    let news = news_at.map(|at| in_words(daemon_time(client).saturating_sub(at)));
+    let news = news.map(|age| format!("Your bank's last news is from {age} ago.\n"));
+    let shown = shown + &describe_expiry(client, &balance) + &news.unwrap_or_default();
+    Ok(Report::answered(shown, &balance))
 }
 
 /// Returns the daemon's corrected time, in Unix seconds. Falls back to the system clock if the

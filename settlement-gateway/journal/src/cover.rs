@@ -6,10 +6,13 @@
 
 use crate::bank::Bank;
 use crate::books::account::{Account, CustomerId};
+use crate::fact::COVER;
 use crate::input::Keys;
 use crate::output::Outputs;
 use crate::payout::Resolution;
 use crate::refusal::HandleError;
+use crate::state::covers::CoverSigned;
+use crate::state::event::{Change, Event};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -47,7 +50,7 @@ impl ShopCover {
 
     /// The limits that apply to a claim at `time`. A reduction waits for the earlier deadline.
     pub fn in_force(&self, time: u64) -> CoverTerms {
-        let live = self.promised.iter().filter(|it| time <= u64::from(it.present_by));
+        let live = self.promised.iter().filter(|it| time <= it.claim_until());
         live.fold(CoverTerms::default(), |all, it| all.max(*it))
     }
 
@@ -100,6 +103,23 @@ pub enum ActionError {
     NoCase,
 }
 
+/// What [`Bank::due_cover`] finds.
+#[derive(Clone, Debug)]
+pub struct DueCover {
+    /// The command that issues or renews the cover, if that is due.
+    pub action: Option<Action>,
+    /// Whether the pool cannot back the ceiling that the device should have.
+    pub is_short: bool,
+}
+
+impl Event {
+    /// Returns the device whose cover terms the event sets.
+    pub fn covered_device(&self) -> Option<PublicKey> {
+        let Change::Noted { fact } = &self.change else { return None };
+        fact.read(COVER).map(|it: CoverSigned| it.device)
+    }
+}
+
 /// The bank's answers to claims, in order. `Ok` means that it has paid the sale.
 pub type ClaimAnswers = Vec<Result<(), ClaimError>>;
 
@@ -149,6 +169,37 @@ impl Bank {
             Ok::<_, HandleError>(())
         })?;
         Ok((outputs, answers))
+    }
+
+    /// Decides whether to issue or renew the cover of a device that is in contact. `default` is its
+    /// ceiling unless staff have set one.
+    ///
+    /// A connected shop's cover is renewed weekly, so that it always has 23 of its 30 days left. One
+    /// that relies on a courier gets a new cover on every trip.
+    pub fn due_cover(
+        &self,
+        device: PublicKey,
+        default: Amount,
+        has_courier: bool,
+        now: u32,
+    ) -> DueCover {
+        let held = self.covers().get(&device);
+        let (old, is_custom) = held.map_or_else(Default::default, |it| (it.terms, it.is_custom));
+        let same = CoverTerms::new(old.ceiling, Some(old.per_payer), now);
+        let wanted = if is_custom { same } else { CoverTerms::new(default, None, now) };
+        let is_backed = |terms: &CoverTerms| {
+            let counted = held.map_or(0, |it| it.used().minor().saturating_add(it.unused()));
+            let more = terms.ceiling.minor().saturating_sub(counted);
+            let currency = self.authors().get(&device).map(|it| it.currency);
+            more == 0 || currency.is_some_and(|it| i128::from(more) <= self.free_pool(it))
+        };
+        let age = if has_courier { 86_400 } else { 7 * 86_400 };
+        let is_old =
+            !old.ceiling.is_zero() && old.accept_until.saturating_add(age) <= same.accept_until;
+        let terms = [wanted, same].into_iter().find(is_backed);
+        let terms = terms.filter(|it| is_old || it.ceiling != old.ceiling);
+        let action = terms.map(|terms| Action::SetCover { device, terms, is_custom });
+        DueCover { action, is_short: !is_backed(&wanted) }
     }
 
     /// Every device that has or had cover.

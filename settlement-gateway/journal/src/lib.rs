@@ -31,6 +31,7 @@ pub mod hold;
 pub mod input;
 mod intake;
 pub mod limits;
+pub mod mail;
 pub mod movements;
 pub mod news;
 pub mod output;

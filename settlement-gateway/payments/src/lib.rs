@@ -6,6 +6,7 @@
 
 pub mod accounts;
 pub mod dto;
+pub mod mail;
 pub mod mandates;
 pub mod offline;
 pub mod pay;

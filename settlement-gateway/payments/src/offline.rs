@@ -11,6 +11,7 @@ pub mod integrity;
 pub mod late_payments;
 pub mod liability;
 pub mod limits;
+pub mod lost_devices;
 pub mod online_floor;
 pub mod recalls;
 pub mod remittances;

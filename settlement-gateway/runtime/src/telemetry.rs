@@ -3,6 +3,7 @@
 pub mod health;
 mod host;
 pub(crate) mod limits;
+pub mod mail_signals;
 pub(crate) mod mandate_signals;
 pub mod metrics;
 pub mod renewal_signals;

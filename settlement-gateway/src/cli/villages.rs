@@ -7,7 +7,7 @@ use super::why::AuditReason;
 use clap::Args;
 use hundi_gateway_types::dto::accounts::Account;
 use hundi_gateway_types::dto::villages::{SetVillage, Village};
-use hundi_journal::renewal::OfflineAllowance;
+use hundi_journal::renewal::{Courier, OfflineAllowance};
 use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::village::VillageName;
@@ -30,12 +30,19 @@ pub(crate) struct VillageArgs {
     /// account that joins a village gets 60.
     #[arg(long, value_name = "N")]
     payments: Option<u8>,
-    /// Days for which each phone's offline limit stays valid: 3 to 30. An account that joins a
-    /// village gets 10.
+    /// Days for which each phone's offline limit stays valid: 3 to 30. The default follows the
+    /// courier: 30 with a weekly one.
     #[arg(long, value_name = "N")]
     days: Option<u8>,
-    /// Take the accounts out of their village, and reset `--box`, `--payments` and `--days`.
-    #[arg(long, conflicts_with_all = ["name", "near", "payments", "days"])]
+    /// Days between the courier's trips, or 0 if none is planned. An account that joins a village
+    /// gets 7. Limits and cover survive one missed trip.
+    #[arg(long, value_name = "N")]
+    courier_days: Option<u8>,
+    /// The courier brings the bank's answers back within a day, and not only at the next visit.
+    #[arg(long, requires = "courier_days")]
+    returns_next_day: bool,
+    /// Take the accounts out of their village, and reset all these settings.
+    #[arg(long, conflicts_with_all = ["name", "near", "payments", "days", "courier_days"])]
     leave: bool,
     #[command(flatten)]
     why: AuditReason,
@@ -45,7 +52,7 @@ pub(super) fn execute(client: &Client, args: &VillageArgs) -> Result<Report, Fai
     // Look up all accounts first, so that one invalid number leaves them all unchanged.
     let find = |account| client.get::<Account>(&format!("/v1/accounts/{account}"));
     let accounts = args.accounts.iter().map(find).collect::<Result<Vec<_>, _>>()?;
-    let sets_terms = args.leave || args.payments.or(args.days).is_some();
+    let sets_terms = args.leave || args.payments.or(args.days).or(args.courier_days).is_some();
     let moves = args.leave || args.name.is_some();
     let (mut shown, mut all) = (String::new(), Map::new());
     for Account { account, name, .. } in accounts {
@@ -63,14 +70,30 @@ pub(super) fn execute(client: &Client, args: &VillageArgs) -> Result<Report, Fai
                 let ordinary = OfflineAllowance::default();
                 set.near = args.near.clone().or(current.near);
                 set.payments = args.payments.or(kept(current.payments, ordinary.payments));
-                set.days = args.days.or(kept(current.days, ordinary.days));
+                (set.courier_days, set.returns_next_day) =
+                    (args.courier_days, args.returns_next_day);
+                set.days = args.days;
+                // A new courier brings its own default days, and new days alone keep a courier
+                // that staff have chosen.
+                if args.courier_days.is_none() {
+                    let is_default = (current.courier_days, current.returns_next_day)
+                        == (Some(Courier::WEEKLY.every_days), false);
+                    set.days = args.days.or(kept(current.days, ordinary.days));
+                    set.courier_days = current.courier_days.filter(|_| !is_default);
+                    set.returns_next_day = current.returns_next_day;
+                }
             }
             settings = args.why.attach_to(client).post(&path, &set)?;
         }
-        let Village { village, near, payments, days } = read(&settings)?;
+        let Village { village, near, payments, days, courier_days, returns_next_day } =
+            read(&settings)?;
         let village = village.map_or("no village".to_owned(), |it| format!("village {it}"));
         let near = near.map_or("no box".to_owned(), |name| format!("box {name}"));
         shown += &format!("{name}\n  {near}, {payments} payments, {days} days\n  {village}\n");
+        if let Some(every) = courier_days {
+            let back = if returns_next_day { "within a day" } else { "at the next visit" };
+            shown += &format!("  courier every {every} days, answers {back}\n");
+        }
         all.insert(account, settings);
     }
     if moves {

@@ -55,8 +55,12 @@ impl Renewer {
             // Wait for device activity or for `next`, the time of the periodic recheck of deferred
             // renewals. Activity does not move `next`, so it cannot postpone that recheck.
             _ = tokio::time::timeout_at(next, signals.wake.notified()).await;
-            let PendingSignals { changed: mut to_check, requests: wishes, connected: mut here } =
-                mem::take(&mut *signals.pending.lock().unwrap_or_else(PoisonError::into_inner));
+            let PendingSignals {
+                changed: mut to_check,
+                requests: wishes,
+                connected: mut here,
+                waiters,
+            } = mem::take(&mut *signals.pending.lock().unwrap_or_else(PoisonError::into_inner));
             wishes.into_iter().for_each(|(author, request)| {
                 merge_request(&mut pending_requests, author, request)
             });
@@ -105,6 +109,7 @@ impl Renewer {
                     }
                 }
             }
+            drop(waiters);
         }
     }
 

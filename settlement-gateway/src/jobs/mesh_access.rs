@@ -3,10 +3,11 @@
 //! must resubmit payments after a restore. Also samples the mesh's metrics.
 
 use hundi_gateway_operations::system::status;
+use hundi_gateway_payments::mail;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::safety::erasure;
-use hundi_gateway_storage::db::{if_migrated, recoveries, villages};
+use hundi_gateway_storage::db::villages;
 use hundi_node::engine::Control;
 use hundi_node::engine::control::LinkRole;
 use std::collections::BTreeSet;
@@ -26,8 +27,7 @@ const ERASURE_INTERVAL: Duration = Duration::from_secs(3_600);
 const BOX_LOOKUP_INTERVAL: Duration = Duration::from_secs(10);
 const BOX_LOOKUP_FACTOR: u32 = 100;
 
-/// Seconds for which a restore from backup is announced to wallets. By then, the deadlines for
-/// submitting all earlier payments have passed.
+/// Seconds for which a restore from backup is announced on links. Notices name it for good.
 const RESTORE_ANNOUNCED_S: u64 = 30 * 86_400;
 
 /// Keeps the mesh node's information about peers, erasures and restores current, until shutdown.
@@ -80,10 +80,8 @@ async fn announce_restore(app: &Service) -> Result<(), Problem> {
     if app.monitor.snapshot().stopped {
         return Ok(());
     }
-    let recoveries = app.with_db(|db| if_migrated(recoveries::all(db))).await?;
-    let last = recoveries.last().map(|recovery| recovery.resumed_at);
-    let last = last.filter(|at| app.clock.now().abs_diff(*at) <= RESTORE_ANNOUNCED_S);
-    if let Some(at) = last.and_then(|at| u32::try_from(at).ok()) {
+    let at = mail::restored_at(app).await?;
+    if app.clock.now().abs_diff(at.into()) <= RESTORE_ANNOUNCED_S {
         app.daemon.control(Control::Restored { at }).await?;
     }
     Ok(())

@@ -36,7 +36,7 @@ pub fn provision(bank: &Api, minor: u64) {
 }
 
 /// Has copies of a phone with a limit of 500 pay 500 to each shop.
-fn double_spend<const N: usize>(cheat: &mut Person, shops: [&Person; N]) -> [Made; N] {
+pub fn double_spend<const N: usize>(cheat: &mut Person, shops: [&Person; N]) -> [Made; N] {
     let start = cheat.log.clone();
     shops.map(|shop| {
         cheat.log = start.clone();

@@ -45,6 +45,7 @@ mod keys;
 mod kill;
 mod late_payments;
 mod limits;
+mod mail;
 mod memory;
 mod mesh;
 mod mirror;

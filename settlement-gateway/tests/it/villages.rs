@@ -90,8 +90,9 @@ fn village_settings_set_hub_address_and_longer_grant_validity() {
         assert_eq!(left.div_ceil(86_400), 7, "{newest}");
         assert_eq!(bank.ok(&path, &json!({})), usual);
         for (body, terms) in [
-            (json!({ "box": BOX }), [60, 10]),
-            (json!({ "village": "Rampur" }), [60, 10]),
+            (json!({ "box": BOX }), [60, 30]),
+            (json!({ "village": "Rampur" }), [60, 30]),
+            (json!({ "courier_days": 2, "returns_next_day": true }), [60, 10]),
             (json!({ "days": 30 }), [60, 30]),
             (json!({ "payments": 10, "days": 3 }), [10, 3]),
             (json!({ "village": "" }), [10, 3]),
@@ -99,6 +100,31 @@ fn village_settings_set_hub_address_and_longer_grant_validity() {
             let set = bank.ok(&path, &body);
             assert_eq!(json!([set["payments"], set["days"]]), json!(terms), "{body}");
         }
+    });
+}
+
+#[test]
+fn courier_that_limits_cannot_outlast_is_refused_with_the_reason() {
+    Setup::default().run(|bank, _| {
+        let path = format!("/v1/accounts/{}/village", open(bank, "Asha", 11, 500, 100).1);
+        assert_eq!(bank.ok(&path, &json!({ "village": "Rampur" }))["courier_days"], 7);
+        for (body, lead, advice) in [
+            (json!({ "courier_days": 7, "days": 21 }), 21, "give limits at least 22 days"),
+            (json!({ "courier_days": 14 }), 42, "more often, or back within a day"),
+            (json!({ "courier_days": 255, "returns_next_day": true }), 511, "every 14 days"),
+        ] {
+            let (status, problem) = bank.post(&path, &body);
+            let detail = problem["detail"].as_str().unwrap();
+            assert_eq!(status, 400);
+            assert!(
+                detail.contains(&format!("to {lead} days")) && detail.contains(advice),
+                "{detail}"
+            );
+        }
+        assert_eq!(bank.read(&path)["courier_days"], 7);
+        let set = bank.ok(&path, &json!({ "courier_days": 14, "returns_next_day": true }));
+        assert_eq!(json!([set["courier_days"], set["days"]]), json!([14, 30]));
+        assert_eq!(bank.ok(&path, &json!({ "courier_days": 0 }))["courier_days"], Value::Null);
     });
 }
 

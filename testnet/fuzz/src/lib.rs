@@ -34,6 +34,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("receipt", records::receipt),
     ("clearing", records::clearing),
     ("cover", records::cover),
+    ("mail", records::mail),
     ("offer", records::offer),
     ("request", records::request),
     ("voucher", records::voucher),

@@ -6,6 +6,7 @@ use hundi_ledger::codec;
 use hundi_ledger::cover::Cover;
 use hundi_ledger::id::Hash;
 use hundi_ledger::limits::ITEM_BYTES_MAX;
+use hundi_ledger::mail::{self, Dispatch, Notice};
 use hundi_ledger::offer::Offer;
 use hundi_ledger::record::Signed;
 use hundi_ledger::record::clearing::Clearing;
@@ -116,6 +117,22 @@ pub(crate) fn cover(bytes: &[u8]) {
     assert!(room <= cover.terms.ceiling.min(cover.terms.per_payer));
     // The fixture's bank has signed no cover.
     assert!(Cover::verify(bytes, trust, &cover.device).is_none());
+}
+
+/// Checks that decoded mail and its contents re-encode to the same bytes, and that mail which
+/// nobody has signed fails verification.
+pub(crate) fn mail(bytes: &[u8]) {
+    let (world, limit) = (world::world(), mail::CONTENTS_BYTES_MAX);
+    if let Ok(dispatch) = codec::decode::<Dispatch>(bytes, limit) {
+        assert_eq!(codec::encode(&dispatch), bytes);
+    }
+    if let Ok(notice) = codec::decode::<Notice>(bytes, limit) {
+        assert_eq!(codec::encode(&notice), bytes);
+    }
+    let Ok(page) = mail::decode(&world.network.id(), bytes) else { return };
+    assert_eq!(page.encode(), bytes[1..]);
+    assert!(page.open::<Notice>(&world.network.id(), &world.bank_and_payee).is_none());
+    assert!(mail::verify(page, &world.trust, &mut Verifier::default()).is_err());
 }
 
 /// Checks that a decoded payment offer re-encodes to the same bytes, and fuzzes the items in it.

@@ -7,6 +7,7 @@ use hundi_ledger::body::{GrantRequest, Plaintext, Refund};
 use hundi_ledger::codec::{List, Text, encode};
 use hundi_ledger::cover::{Cover, CoverTerms};
 use hundi_ledger::id::{BankNumber, Hash, RequestId, SealingKey, Serial};
+use hundi_ledger::mail::{self, Dispatch, Header, News, Notice, Request};
 use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::offer::Offer;
 use hundi_ledger::record::clearing::{ClearedPayment, Clearing};
@@ -50,6 +51,7 @@ pub fn seeds() -> Vec<(&'static str, Vec<Vec<u8>>)> {
         ("receipt", records(8)),
         ("clearing", vec![clearing()]),
         ("cover", vec![cover()]),
+        ("mail", mail()),
         ("plaintext", plaintexts()),
         ("offer", offers(&items)),
         ("request", requests()),
@@ -123,6 +125,20 @@ fn cover() -> Vec<u8> {
     (cover.certificate, cover.epoch) = (2, 1);
     cover.used_by = List::new(vec![(device.key, Amount::MAX)]).unwrap_or_default();
     [&encode(&cover)[..], &[0; 64]].concat()
+}
+
+/// Returns a dispatch, a notice, and a page that is signed with another key than its device's.
+fn mail() -> Vec<Vec<u8>> {
+    let world = world::world();
+    let (device, bank_sealing) = (world.payer, SealingKey([9; 32]));
+    let requests = vec![Request::Lost(device), Request::Claim { entry: vec![7], receipt: vec![8] }];
+    let answers = vec![(requests[0].id(), mail::Answer::Done)];
+    let notice = Notice { answers, news: Some(News::default()), ..Notice::default() };
+    let dispatch = Dispatch { cover: vec![1], requests };
+    let header = Header { device, page: 1, certificate: None, epoch: 1, counter: 1, bank_sealing };
+    let (network, key) = (world.network.id(), key_of(&[1; 16]));
+    let page = mail::seal(&network, header, &dispatch, &world.bank_and_payer, &key);
+    vec![encode(&dispatch), encode(&notice), page.unwrap_or_default()]
 }
 
 /// Returns voucher codes of every kind, signed with the voucher's own key instead of the bank's.

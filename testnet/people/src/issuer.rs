@@ -4,6 +4,7 @@ use crate::{amount, rupees};
 use hundi_ledger::codec::{List, Text};
 use hundi_ledger::cover::Cover;
 use hundi_ledger::id::{AuthorId, BankNumber, Hash, NetworkId, SealingKey, Serial};
+use hundi_ledger::mail::{self, Dispatch, Envelope, Header, Notice};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::bulletin::{Bulletin, freezes_digest};
 use hundi_ledger::record::certificate::{Certificate, ROLE_ISSUE, ROLE_SETTLE};
@@ -161,6 +162,19 @@ impl Issuer {
     pub fn cover(&self, mut cover: Cover) -> Vec<u8> {
         (cover.certificate, cover.epoch) = (1, 1);
         self.signed(cover, &self.online).encode()
+    }
+
+    /// Decrypts a page of the dispatch of the device that has the key `sealing`.
+    pub fn open_dispatch(&self, page: &Envelope, sealing: SealingKey) -> Dispatch {
+        page.open(&self.id(), &self.sealing.agree(&sealing).unwrap()).unwrap()
+    }
+
+    /// Signs the notice for the page of a dispatch that has `header`. Its time is its rank.
+    pub fn notice(&self, header: Header, sealing: SealingKey, notice: &Notice) -> Vec<u8> {
+        let header =
+            Header { certificate: Some(1), epoch: 1, counter: notice.time.into(), ..header };
+        let shared = self.sealing.agree(&sealing).unwrap();
+        mail::seal(&self.id(), header, notice, &shared, &self.online).unwrap()
     }
 
     /// Returns a signed record that freezes `author` as lost.

@@ -8,6 +8,7 @@ use hundi_ledger::id::{
     AuthorId, BankNumber, Hash, NetworkId, RequestId, SealingKey, Serial, Signature,
 };
 use hundi_ledger::log::Log;
+use hundi_ledger::mail::{self, Dispatch, Header, Notice, Request};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::entry::{Class, Entry, Kind, body_hash};
 use hundi_ledger::record::item::Item;
@@ -168,6 +169,21 @@ impl Person {
         let bank = self.sealing.agree(&key).unwrap();
         let draft = seal::receipt::seal(&self.network, &signer, to, &bank, &made.key, &statement);
         Item::Receipt(sign(&self.network, draft, &self.secret).unwrap().into_inner()).encode()
+    }
+
+    /// Signs a page of a dispatch with `requests`. Page 0 asks for the account's news.
+    pub fn dispatch(&self, page: u8, counter: u64, requests: Vec<Request>) -> Vec<u8> {
+        let (device, bank_sealing) = (self.author, self.bank);
+        let header = Header { device, page, certificate: None, epoch: 1, counter, bank_sealing };
+        let (contents, shared) =
+            (Dispatch { cover: Vec::new(), requests }, self.sealing.agree(&self.bank).unwrap());
+        mail::seal(&self.network, header, &contents, &shared, &self.secret).unwrap()
+    }
+
+    /// Decrypts `bytes`, if they are a notice for this customer.
+    pub fn read_notice(&self, bytes: &[u8]) -> Option<Notice> {
+        let notice = mail::decode(&self.network, bytes).ok()?;
+        notice.open(&self.network, &self.sealing.agree(&notice.header.bank_sealing).ok()?)
     }
 
     fn append_entry(

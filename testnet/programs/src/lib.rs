@@ -31,10 +31,10 @@ pub const EXIT_INTERRUPTED: u8 = 130;
 
 /// The commands that control a network started by `up`.
 #[rustfmt::skip]
-pub const CONTROLS: [&str; 21] = [
+pub const CONTROLS: [&str; 24] = [
     "status", "pay", "payments", "wait", "partition", "heal", "offline", "online", "stop", "kill",
     "start", "clone", "courier", "advance", "snapshot", "revert", "logs", "wallet", "invite",
-    "confirm", "down",
+    "confirm", "lose", "backup", "restore", "down",
 ];
 /// The commands that settle between the banks of such a network.
 pub const SETTLEMENT_CONTROLS: &[&str] = &["transfers", "settle"];

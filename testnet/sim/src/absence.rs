@@ -172,9 +172,13 @@ impl World {
 
     /// Returns the most that a wallet would pay now, in minor units.
     pub(super) fn offered(&self, node: u32) -> u64 {
+        self.offered_at(node, self.now_ms())
+    }
+
+    /// Like [`World::offered`], at a later time if nothing happens until then.
+    pub(super) fn offered_at(&self, node: u32, at_ms: u64) -> u64 {
         let device = &self.nodes[node as usize].device;
-        let now =
-            u32::try_from(device.clock.local_time_ms(self.now_ms()) / 1000).unwrap_or(u32::MAX);
+        let now = u32::try_from(device.clock.local_time_ms(at_ms) / 1000).unwrap_or(u32::MAX);
         let balance = device.engine.as_ref().and_then(|it| it.balance(now, &device.disk));
         balance.map_or(0, |it| it.in_parts.minor())
     }

@@ -58,7 +58,7 @@ pub(super) struct Committed {
 pub(super) struct BankHost {
     pub(super) number: BankNumber,
     network: Network,
-    keys: Keys,
+    pub(super) keys: Keys,
     /// The bank's in-memory state, or `None` while its process is down.
     pub(super) bank: Option<Bank>,
     pub(super) journal: Journal,
@@ -89,6 +89,9 @@ pub(super) struct BankHost {
     /// Seconds by which the bank's system clock is ahead. The gateway detects such a jump, and
     /// dates events with the correct time.
     pub(super) clock_ahead_s: u64,
+    /// Whether the bank's clock keeps time while its deadlines catch up after a restore, as a real
+    /// gateway's does. Otherwise both lag.
+    pub(super) keeps_time: bool,
 }
 
 impl BankHost {
@@ -119,6 +122,7 @@ impl BankHost {
             operator_rng: derive_rng(seed, Purpose::Operator(number.0.into())),
             file: None,
             clock_ahead_s: 0,
+            keeps_time: false,
             cash_rng: derive_rng(seed, Purpose::Cash(number.0.into())),
         }
     }
@@ -170,6 +174,11 @@ impl BankHost {
         self.bank.as_ref().map_or(now, |bank| bank.bank_time(now))
     }
 
+    /// Returns the time that the bank is called with, in Unix seconds.
+    pub(super) fn clock(&self, now_ms: u64) -> u64 {
+        if self.keeps_time { u64::from(START) + now_ms / 1000 } else { self.time(now_ms) }
+    }
+
     /// Calls the bank and queues the result as a pending write. Returns `None` if the process is
     /// down.
     pub(super) fn call<E>(
@@ -178,7 +187,7 @@ impl BankHost {
         call: impl FnOnce(&mut Bank, u64, [u8; 32], &Keys) -> Result<Outputs, E>,
         trace: &mut Trace,
     ) -> Option<Result<(), E>> {
-        let (now, entropy) = (self.time(now_ms), self.entropy.bytes());
+        let (now, entropy) = (self.clock(now_ms), self.entropy.bytes());
         let bank = self.bank.as_mut()?;
         mem::swap(bank.verifier(), &mut self.verifier.borrow_mut());
         bank.date_by((self.clock_ahead_s > 0).then_some(now));
@@ -228,7 +237,7 @@ impl BankHost {
         file: &OperationsFile,
         trace: &mut Trace,
     ) {
-        let (now, entropy) = (self.time(now_ms), self.entropy.bytes());
+        let (now, entropy) = (self.clock(now_ms), self.entropy.bytes());
         let Some(bank) = &mut self.bank else { return };
         mem::swap(bank.verifier(), &mut self.verifier.borrow_mut());
         let rebuilt = bank.rebuild_with(now, entropy, items, file.contents(), &self.keys);

@@ -10,7 +10,7 @@ use super::replay::{record_with_payments, replay};
 use super::report::Counters;
 use super::scenario::{Fixed, Scenario};
 use super::shrink::shrink;
-use super::{Run, run_with_payments};
+use super::{Run, run_with_payments, village};
 use anyhow::{Context, Result};
 use clap::{Args, Subcommand};
 use data_encoding::HEXLOWER;
@@ -86,6 +86,9 @@ pub struct SimArgs {
     /// Scenario overrides, as a JSON file or inline JSON. See docs/internals/simulator.md.
     #[arg(long, value_name = "FILE")]
     scenario: Option<String>,
+    /// Simulate this many weeks of a village that only a courier reaches.
+    #[arg(long, value_name = "WEEKS", conflicts_with_all = ["gateways", "hours", "scenario"])]
+    village: Option<u32>,
     /// Print exactly one JSON object on standard output instead of a summary.
     #[arg(long)]
     json: bool,
@@ -192,7 +195,9 @@ fn sim(args: &SimArgs) -> Result<Outcome, SimError> {
     let mut outcome = Outcome::default();
     let first = args.first_seed();
     let run_seed = |seed| {
-        let scenario = Scenario::of(seed, &fixed).map_err(SimError::Usage)?;
+        let village = args.village.map(|weeks| village::overrides(seed, args.nodes, weeks));
+        let scenario = Scenario::of(seed, village.as_ref().unwrap_or(&fixed));
+        let scenario = scenario.map_err(SimError::Usage)?;
         let from = thread_ns();
         let made = run_or_record(args, seed, &scenario).map_err(SimError::Failed)?;
         Ok((made, thread_ns().saturating_sub(from)))
@@ -207,7 +212,7 @@ fn sim(args: &SimArgs) -> Result<Outcome, SimError> {
         let failed = made.violation.is_some().then(|| made.clone());
         outcome.add(&made, settled, cpu_ns);
         if let Some(failed) = failed {
-            let least = match args.no_shrink {
+            let least = match args.no_shrink || failed.scenario.ways.courier.is_some() {
                 true => failed,
                 false => shrink(&failed, args.canary).map_err(SimError::Failed)?,
             };

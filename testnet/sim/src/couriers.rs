@@ -12,6 +12,7 @@ use anyhow::{Context, Result};
 use hundi_engine::limits::PUBLISH_ITEMS_MAX;
 use hundi_engine::parcel::{self, ParcelSubjects};
 use hundi_engine::{Control, ask};
+use hundi_ledger::mail::is_mail;
 use hundi_seeded::SeededRng;
 use serde::Serialize;
 use serde_json::json;
@@ -231,32 +232,16 @@ impl Experiment {
     fn visit_box(&mut self, courier: u32) {
         let Some(link) = self.open_wallet(courier, BOX) else { return };
         self.world.run_for(2_000);
-        for message in parcel::leave(self.answers.remove(&courier).unwrap_or_default()) {
-            self.world.transmit(courier, link, message);
-        }
-        self.world.run_for(5_000);
-        let given = self.world.script.as_mut().and_then(|stage| stage.parcel.take());
-        self.parcels.extend(given.filter(|it| !it.items.is_empty()).map(|it| (courier, it.items)));
+        let answers = self.answers.remove(&courier).unwrap_or_default();
+        let parcel = self.world.exchange_parcel(courier, link, answers);
+        self.parcels.extend(Some((courier, parcel)).filter(|(_, it)| !it.is_empty()));
     }
 
     fn visit_bank(&mut self, courier: u32) -> Result<()> {
         self.open_wallet(courier, GATEWAY);
-        let Some(parcel) = self.parcels.remove(&courier) else { return Ok(()) };
-        for items in parcel.chunks(PUBLISH_ITEMS_MAX) {
-            self.world.command(
-                GATEWAY,
-                ask::Publish { items: items.to_vec() }.into(),
-                PendingCommand::Other,
-            );
+        if let Some(parcel) = self.parcels.remove(&courier) {
+            self.answers.insert(courier, self.world.upload_parcel(parcel)?);
         }
-        let engine = self.world.node(GATEWAY).device.engine.as_ref().context("the gateway runs")?;
-        let about = ParcelSubjects::read(engine.replica().trust(), &parcel);
-        self.world.control(GATEWAY, Control::ParcelReceived { authors: about.authors() });
-        // The simulated bank takes up to a minute to renew an offline limit.
-        self.world.run_for(MINUTE_MS + 5_000);
-        let gateway = &self.world.node(GATEWAY).device;
-        let engine = gateway.engine.as_ref().context("the gateway runs")?;
-        self.answers.insert(courier, engine.answers(&about, &gateway.disk));
         Ok(())
     }
 
@@ -274,5 +259,47 @@ impl Experiment {
             days.known_min.push(minutes(told.and_then(|(it, payee)| it.settled_at(id, payee))));
         }
         days
+    }
+}
+
+impl World {
+    /// Has a web wallet leave the bank's `answers` at the box on `link`. Returns the box's parcel.
+    pub(super) fn exchange_parcel(
+        &mut self,
+        courier: u32,
+        link: u64,
+        mut answers: Vec<Vec<u8>>,
+    ) -> Vec<Vec<u8>> {
+        let (mut items, mut next) = (Vec::new(), Some(parcel::FIRST_PART));
+        while let Some(cursor) = next {
+            for message in parcel::leave(std::mem::take(&mut answers), cursor) {
+                self.transmit(courier, link, message);
+            }
+            self.run_for(5_000);
+            let part = self.script.as_mut().and_then(|it| it.parcel.take()).unwrap_or_default();
+            items.extend(part.items);
+            next = part.next;
+        }
+        items
+    }
+
+    /// Does what the gateway does with a parcel. Returns its answers.
+    pub(super) fn upload_parcel(&mut self, parcel: Vec<Vec<u8>>) -> Result<Vec<Vec<u8>>> {
+        let (dispatches, parcel): (Vec<_>, Vec<_>) = parcel.into_iter().partition(|it| is_mail(it));
+        for items in parcel.chunks(PUBLISH_ITEMS_MAX) {
+            let publish = ask::Publish { items: items.to_vec() };
+            self.command(GATEWAY, publish.into(), PendingCommand::Other);
+        }
+        let engine = self.node(GATEWAY).device.engine.as_ref().context("the gateway runs")?;
+        let about = ParcelSubjects::read(engine.replica().trust(), &parcel);
+        self.control(GATEWAY, Control::ParcelReceived { authors: about.authors() });
+        self.run_for(5_000);
+        let notices =
+            Vec::from_iter(dispatches.iter().filter_map(|it| self.answer_dispatch(0, it)));
+        // The simulated bank takes up to a minute to renew an offline limit.
+        self.run_for(MINUTE_MS);
+        let gateway = &self.node(GATEWAY).device;
+        let engine = gateway.engine.as_ref().context("the gateway runs")?;
+        Ok([engine.answers(&about, &gateway.disk), notices].concat())
     }
 }

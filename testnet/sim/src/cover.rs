@@ -5,9 +5,12 @@ use super::Invariant;
 use super::world::World;
 use hundi_engine::Control;
 use hundi_engine::cover::GuaranteeStatus;
+use hundi_journal::bank::{Bank, HandleError};
 use hundi_journal::cover::Action;
+use hundi_journal::input::Keys;
+use hundi_journal::output::Outputs;
 use hundi_ledger::cover::{ClaimError, CoverClaim, CoverTerms};
-use hundi_ledger::id::Hash;
+use hundi_ledger::id::{Hash, PublicKey};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::item::Item;
@@ -34,7 +37,7 @@ impl World {
         self.present_claims(node, Vec::new(), &[]);
     }
 
-    /// Sends the claims of a phone that has reached its bank.
+    /// Sends a phone's claims by HTTP, as `hundi cover --bank` does.
     pub(super) fn claim_under_cover(&mut self, node: u32) {
         for _ in 0..ROUNDS_MAX {
             let device = &self.nodes[node as usize].device;
@@ -61,23 +64,12 @@ impl World {
         let Some(key) = self.node(node).device.identity.map(|it| it.author().key) else {
             return false;
         };
-        let items = claims.iter().flat_map(|it| [it.receipt.clone(), it.entry.clone()]);
-        self.recorder.record_submitted(bank, &network, &Vec::from_iter(items));
-        let (mut answers, mut rise) = (Vec::new(), 0);
-        let is_done = self.call_bank(bank, |it, now, entropy, keys| {
-            let (before, had_cover) = (it.worst_case(rupees()), it.covers().contains_key(&key));
-            let outputs;
-            (outputs, answers) = it.claim(now, entropy, (key, cover), &claims, keys)?;
-            // A cover that a restore has lost counts again once it is presented.
-            rise = if had_cover { it.worst_case(rupees()) - before } else { 0 };
-            Ok::<_, hundi_journal::bank::HandleError>(outputs)
+        let items =
+            Vec::from_iter(claims.iter().flat_map(|it| [it.receipt.clone(), it.entry.clone()]));
+        let answers = self.decide_claims(bank, key, &items, |it, now, entropy, keys| {
+            it.claim(now, entropy, (key, cover), &claims, keys)
         });
-        if rise > 0 {
-            self.report_violation(
-                Invariant::Solvency,
-                format!("claims raise the worst case by {rise}"),
-            );
-        }
+        let (is_done, answers) = (answers.is_some(), answers.unwrap_or_default());
         self.bank_synced(bank, self.hosts[bank as usize].life);
         let record = self.hosts[bank as usize].sign_cover(&key).filter(|_| is_done);
         let Some(record) = record.filter(|_| self.nodes[node as usize].device.is_up()) else {
@@ -89,6 +81,31 @@ impl World {
         let is_final = answers.iter().any(|(_, it)| *it != Err(ClaimError::Later));
         self.control(node, Control::Cover { record, answers });
         is_final
+    }
+
+    /// Has the bank decide a device's requests about `items`, and checks its worst case.
+    pub(super) fn decide_claims<T>(
+        &mut self,
+        bank: u32,
+        device: PublicKey,
+        items: &[Vec<u8>],
+        decide: impl FnOnce(&mut Bank, u64, [u8; 32], &Keys) -> Result<(Outputs, T), HandleError>,
+    ) -> Option<T> {
+        self.recorder.record_submitted(bank, &self.network.id(), items);
+        let (mut answers, mut rise) = (None, 0);
+        self.call_bank(bank, |it, now, entropy, keys| {
+            let (before, had_cover) = (it.worst_case(rupees()), it.covers().contains_key(&device));
+            let (outputs, decided) = decide(it, now, entropy, keys)?;
+            answers = Some(decided);
+            // A cover that a restore has lost counts again once it is presented.
+            rise = if had_cover { it.worst_case(rupees()) - before } else { 0 };
+            Ok::<_, HandleError>(outputs)
+        });
+        if rise > 0 {
+            let what = format!("claims raise the worst case by {rise}");
+            self.report_violation(Invariant::Solvency, what);
+        }
+        answers
     }
 
     /// Lets every phone claim once more, and checks the sales that honest ones call guaranteed.
@@ -148,6 +165,6 @@ impl World {
         let guarantee =
             self.nodes[node as usize].device.engine.as_ref().and_then(|it| it.guarantee(id));
         let now = self.hosts[self.bank_of(node) as usize].time(self.now_ms());
-        guarantee.is_some_and(|it| u64::from(it.present_by) < now)
+        guarantee.is_some_and(|it| u64::from(it.present_by + CoverTerms::GRACE_SECONDS) < now)
     }
 }

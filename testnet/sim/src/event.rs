@@ -65,4 +65,6 @@ pub(super) enum Event {
     Outage { begins: bool },
     /// The bank renews the limit of a phone that has made contact, itself or through a courier.
     Contact { bank: u32, author: [u8; 32] },
+    /// The bank answers a page of a dispatch that has reached a gateway on a link.
+    Dispatch { site: u32, link: u64, bytes: Vec<u8> },
 }

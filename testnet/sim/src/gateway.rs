@@ -43,6 +43,10 @@ impl World {
                 _ => Some(bytes.clone()),
             },
             EngineEvent::BankFault { arrived, .. } => Some(arrived.clone()),
+            EngineEvent::Dispatch { link, bytes } => {
+                let dispatch = Event::Dispatch { site, link: link.0, bytes: bytes.clone() };
+                return self.schedule.after(2 * SUBMIT_MS, dispatch);
+            }
             EngineEvent::LinkProved { .. } => return self.schedule_notices(site),
             EngineEvent::Synced { link, .. } => {
                 let mut peers =
@@ -103,7 +107,7 @@ impl World {
         self.submit_stored_items(site);
         // The village experiments run for weeks without bank failures, so they need no further
         // rescans.
-        if self.scenario.ways.village.is_none() {
+        if self.scenario.ways.village.is_none() && self.scenario.ways.courier.is_none() {
             self.schedule.after(RESCAN_MS, Event::Rescan { site });
         }
     }

@@ -7,7 +7,8 @@
 //! - `device` and `bank` drive the code under test, on a simulated `disk`.
 //! - `radio` and `movement` simulate the network, and `people` generates the workload.
 //! - [`fault`] and [`adversary`] inject failures and attacks, and `absence` long outages.
-//! - `cover` gives shops cover, and checks their guaranteed sales.
+//! - `cover` gives shops cover, and checks their guaranteed sales. `mail` answers dispatches.
+//! - `village` plays months in a village that only a courier reaches.
 //! - `check` asserts safety at every step, and bounded liveness once faults have stopped.
 //! - `recorder` collects the trace that the independent auditor checks at the end.
 //! - `payments` follows each payment from signing to its outcome, for reports.
@@ -38,6 +39,7 @@ mod identity;
 pub mod late_equivocation;
 pub mod limits;
 pub mod losses;
+mod mail;
 mod movement;
 pub mod outcomes;
 mod parallel;
@@ -60,6 +62,7 @@ mod setup;
 pub mod shrink;
 pub mod spread;
 mod trace;
+mod village;
 pub mod ways;
 mod world;
 
@@ -112,6 +115,9 @@ pub enum Invariant {
     PaidInTime,
     /// An honest phone that reaches its bank regains its whole offline allowance.
     Allowance,
+    /// An honest phone with money that a courier serves can pay, and keeps its cover, in at least
+    /// 99 % of hours.
+    CanPay,
 }
 
 /// An invariant violation found in a run.
@@ -211,7 +217,10 @@ pub fn run_measured(seed: u64, scenario: &Scenario) -> Result<(Run, Cost)> {
 
 /// Runs all phases after setup, and returns the audited trace.
 fn run_all_phases(world: &mut World) -> Facts {
-    run_storm(world);
+    match world.scenario.ways.courier {
+        Some(courier) => village::play(world, courier),
+        None => run_storm(world),
+    }
     run_final_phases(world)
 }
 

@@ -46,7 +46,7 @@ impl World {
     }
 
     fn bank_now(&self, bank: u32) -> u32 {
-        u32::try_from(self.hosts[bank as usize].time(self.now_ms())).unwrap_or(u32::MAX)
+        u32::try_from(self.hosts[bank as usize].clock(self.now_ms())).unwrap_or(u32::MAX)
     }
 
     /// Issues any grant that is due for a self-renewing limit. Returns `false` if the phone has no
@@ -68,7 +68,8 @@ impl World {
 
     /// Renews the offline limits of all of the bank's phones that are due.
     pub(super) fn renew_all(&mut self, bank: u32) {
-        if self.scenario.ways.standing == 0 && self.scenario.ways.village.is_none() {
+        let ways = &self.scenario.ways;
+        if ways.standing == 0 && ways.village.is_none() && ways.courier.is_none() {
             return;
         }
         let number = self.hosts[bank as usize].number;

@@ -30,6 +30,10 @@ pub struct Counters {
     pub guaranteed_sales: u64,
     /// Claims that banks paid under shops' cover.
     pub claims_paid: u64,
+    /// In a village that is never online: the hours of all honest phones.
+    pub phone_hours: u64,
+    /// Those in which the phone could not pay, or a shop had no cover.
+    pub hours_unable: u64,
     /// Restarts of a bank from a stale backup of its journal.
     pub restored: u64,
     /// Journal rebuilds by an operator.
@@ -72,6 +76,8 @@ impl Counters {
         self.guaranteed += other.guaranteed;
         self.guaranteed_sales += other.guaranteed_sales;
         self.claims_paid += other.claims_paid;
+        self.phone_hours += other.phone_hours;
+        self.hours_unable += other.hours_unable;
         self.restored += other.restored;
         self.rebuilt += other.rebuilt;
         self.paid_in += other.paid_in;

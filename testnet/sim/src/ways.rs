@@ -5,6 +5,7 @@
 use super::event::Event;
 use super::world::{Phase, World};
 use hundi_journal::input::Input;
+use hundi_journal::renewal;
 use hundi_seeded::SeededRng;
 use serde::{Deserialize, Serialize};
 
@@ -64,6 +65,27 @@ pub struct Ways {
     /// The terms of the `standing` limits, if they are not the ordinary ones.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub terms: Option<Village>,
+    /// If set, the run is not random: the phones are never online, and a courier serves them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub courier: Option<Courier>,
+}
+
+/// The courier of a village that is never online.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Courier {
+    /// Days between trips, as the bank has set them. Trips are up to a day late, and some are missed.
+    pub every_days: u8,
+    /// Whether the courier brings the bank's answers on the next day, and not at the next visit.
+    pub returns_next_day: bool,
+    /// The length of the run.
+    pub weeks: u32,
+}
+
+impl Courier {
+    pub(super) fn rhythm(self) -> renewal::Courier {
+        renewal::Courier { every_days: self.every_days, returns_next_day: self.returns_next_day }
+    }
 }
 
 /// The phones that are cut off from their bank, so that their payments stay undecided.
@@ -157,7 +179,9 @@ impl Ways {
     /// Whether a phone's offline limit renews automatically. True for two phones in three, up to
     /// `self.standing` phones.
     pub(super) fn has_standing(&self, behind: u32) -> bool {
-        self.village.is_some() || !behind.is_multiple_of(3) && behind * 2 / 3 < self.standing
+        self.village.is_some()
+            || self.courier.is_some()
+            || !behind.is_multiple_of(3) && behind * 2 / 3 < self.standing
     }
 
     /// Whether a phone is switched off during the run. Every second phone is, up to the configured

@@ -21,7 +21,7 @@ use super::ways::Connectivity;
 use super::{Invariant, Violation};
 use hundi_engine::{Event as EngineEvent, Input};
 use hundi_journal::account::CustomerId;
-use hundi_ledger::id::{AuthorId, PublicKey};
+use hundi_ledger::id::PublicKey;
 use hundi_ledger::record::network::Network;
 use hundi_seeded::SeededRng;
 use std::collections::{BTreeMap, BTreeSet};
@@ -156,13 +156,9 @@ impl World {
             Event::Bulletin { bank } => self.sign_bulletin(bank),
             Event::Renew { bank, author } => self.renew(bank, author),
             Event::Contact { bank, author } => {
-                self.renew_standing(bank, PublicKey(author), true);
-                let id =
-                    AuthorId { bank: self.hosts[bank as usize].number, key: PublicKey(author) };
-                if let Some(node) = self.truth.owners.get(&id).copied() {
-                    self.claim_under_cover(node);
-                }
+                _ = self.renew_standing(bank, PublicKey(author), true)
             }
+            Event::Dispatch { site, link, bytes } => self.answer_on_link(site, link, &bytes),
             Event::Operator { bank } => self.recover_halted_bank(bank),
             Event::Scheme { node } => self.tick_adversary(node),
             Event::Inspect => self.inspect(),

@@ -45,7 +45,7 @@ pub fn weeks(seeds: u64) -> Result<Report> {
     })
 }
 
-/// Measures the ordinary allowance, a village's default and the maximum.
+/// Measures the ordinary allowance, and those for a daily and a weekly courier.
 fn measure_exposure() -> Result<(Table, Vec<Value>)> {
     let columns = ["payments", "days", "isolated shops", "bank weekly", "shops meet daily"];
     let mut table = Table::new("Limits that shops accept beyond the reserve", &columns);

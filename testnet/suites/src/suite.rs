@@ -75,7 +75,8 @@ pub(crate) static CHECKS: &[Check] = &[
     check(LINT, "scripts", &["script-linters"], r#"bash testnet/lint/scripts.sh "$TOOLS""#),
     check("api-fuzzing", "api-fuzzing", &["schemathesis"],
         r#"PYTHONPATH="$TOOLS/schemathesis" bash testnet/api.sh "$PROGRAMS" "$TOOLS/schemathesis/bin/schemathesis""#),
-    check("seeds", "seeds", &[], r#"CARGO=cargo "$PROGRAMS/hundi-testnet" sim --seed-of "$COMMIT" --runs 200 --jobs "$(nproc)" --json"#),
+    check("seeds", "seeds", &[], r#"CARGO=cargo "$PROGRAMS/hundi-testnet" sim --seed-of "$COMMIT" --runs 200 --jobs "$(nproc)" --json &&
+        CARGO=cargo "$PROGRAMS/hundi-testnet" sim --seed-of "$COMMIT" --village 16 --runs 40 --jobs "$(nproc)" --json"#),
     check("hsm", "start-guide", &["softhsm", "proxies", "namespaces", "page"], "bash testnet/deploy/start.sh"),
     check("failover", "failover", &["patroni", "namespaces"], r#""$PROGRAMS/hundi-testnet" cluster --drill"#),
     check("failover", "cluster-restore", &["patroni", "pgbackrest", "namespaces", "shell-tools"], "bash testnet/deploy/patroni.sh"),

@@ -12,7 +12,7 @@ const ORDER: &[(&str, &[&str])] = &[
     ("storage/src/", &[]),
     ("runtime/src/", &["keys", "config", "telemetry", "bank", "recovery", "conformance"]),
     ("service/src/", &["safety", "audit_log", "auth", "state", "posting"]),
-    ("payments/src/", &["accounts", "risk", "plugins", "policy", "view", "offline", "payments", "mandates", "pay"]),
+    ("payments/src/", &["accounts", "risk", "plugins", "policy", "view", "offline", "payments", "mail", "mandates", "pay"]),
     ("commerce/src/", &["orders", "vouchers"]),
     ("external/src/", &["interbank", "external"]),
     ("compat/src/", &[]),

@@ -2,12 +2,14 @@
 //! acknowledges those it has received, and the hub passes both to its mailbox.
 
 use super::Engine;
+use crate::config::CAN_SERVE;
 use crate::input::LinkId;
 use crate::links::MailboxRequest;
 use crate::mailbox::{Mailbox, MailboxContext};
 use crate::message::Message;
 use crate::output::Published;
 use crate::step::Step;
+use crate::wallet::Wallet;
 use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::offer::Offer;
 use hundi_ledger::record::entry::Kind;
@@ -21,7 +23,7 @@ impl Engine {
         step: &mut Step<'_>,
         act: impl FnOnce(&mut Mailbox, &mut MailboxContext<'_, '_>),
     ) {
-        if let Some(mailbox) = &mut self.mailbox {
+        if let Some(mailbox) = self.mailbox.as_mut().filter(|_| CAN_SERVE) {
             act(
                 mailbox,
                 &mut MailboxContext { step, replica: self.relay.replica(), links: &mut self.links },
@@ -78,15 +80,16 @@ impl Engine {
                 });
             }
             (MailboxRequest::Answered(_) | MailboxRequest::Card { .. }, None) => {}
-            (MailboxRequest::Courier, _) => {
+            (MailboxRequest::Courier { cursor }, _) => {
+                self.with_wallet(step, Wallet::write_dispatch);
                 let context = &mut MailboxContext {
                     step,
                     replica: self.relay.replica(),
                     links: &mut self.links,
                 };
-                self.mailbox
-                    .iter()
-                    .for_each(|mailbox| mailbox.send_parcel(context, link, self.wallet.as_ref()));
+                if let Some(mailbox) = &self.mailbox {
+                    mailbox.send_parcel(context, (link, cursor), self.wallet.as_ref(), &self.mail);
+                }
             }
         }
     }

@@ -84,6 +84,10 @@ impl Engine {
                 }
                 step.answer(id, answer);
             }
+            Control::Report { request } => {
+                self.with_wallet(step, |wallet, step, _| wallet.report(step, request));
+            }
+            Control::Notice { link, bytes } => self.send_notice(step, link, &bytes),
             Control::SuspendedBanks { banks } => {
                 if let Some(wallet) = &mut self.wallet {
                     wallet.set_suspended(step, banks.into_iter().collect());
@@ -152,7 +156,8 @@ impl Engine {
         if self.wallet.as_ref().is_some_and(|wallet| wallet.awaits_sale(now)) {
             return Some(UplinkDemand::Request);
         }
-        self.links.carrier.demand(now, self.replica(), &self.own_keys())
+        let entries = self.links.carrier.demand(now, self.replica(), &self.own_keys());
+        entries.into_iter().chain(self.mail_demand(now)).min()
     }
 
     /// Returns when the link to the bank last received a message, in Unix milliseconds, so that the
@@ -176,6 +181,11 @@ impl Engine {
             limits_reached: self.caps.snapshot(replica),
             ..MeshStatus::default()
         };
+        for (slot, piece) in self.mail.iter(None) {
+            let is_due = Some(slot.device) != self.own_author() && piece.is_due(now);
+            status.notices_waiting += usize::from(slot.is_notice);
+            status.dispatches_waiting += usize::from(!slot.is_notice && is_due);
+        }
         self.links.count_peers(replica, &mut status);
         status
     }

@@ -104,9 +104,11 @@ impl Engine {
                 }
                 self.start_session(step, id);
             }
-            Some(PeerMessage::Restored(at)) if at != self.mesh_state.resubmitted_for => {
-                self.links.sync_soon(step.now_ms, id);
+            Some(PeerMessage::Restored(at)) => {
+                self.wallet.iter_mut().for_each(|wallet| wallet.announce_restore(at));
+                self.exchange_mail(step, id);
             }
+            Some(PeerMessage::Mail(message)) => self.handle_mail(step, id, message),
             Some(PeerMessage::Card { payer, sealed }) => {
                 let card = self.wallet.as_ref().and_then(|it| it.open_card(&payer, &sealed));
                 card.into_iter().for_each(|card| _ = self.ingest(step, &card, Source::Local));
@@ -121,7 +123,7 @@ impl Engine {
                     });
                 }
             }
-            None | Some(PeerMessage::Skipped { .. } | PeerMessage::Restored(_)) => {}
+            None | Some(PeerMessage::Skipped { .. }) => {}
         }
         self.choose_offers(step, id);
     }
@@ -187,6 +189,12 @@ impl Engine {
             }
         }
         self.plan_evictions(step, VILLAGE_AUTHORS_MAX);
+        self.renew(step, id);
+        self.exchange_mail(step, id);
+    }
+
+    /// Renews the offline limit through the peer, if that is due.
+    pub(super) fn renew(&mut self, step: &mut Step<'_>, id: LinkId) {
         let contact = match self.links.is_gateway(id) {
             true if self.links.is_scoped_to_self(id) => {
                 Contact::Gateway { has_village: self.links.has_village() }
@@ -198,27 +206,16 @@ impl Engine {
     }
 
     /// Sends a gateway the entries and receipts that this device still has to deliver to the bank.
-    /// If the bank was restored from a backup, it also resends all stored payments, one batch per
-    /// sync session, and records completion once no batch is left.
     fn push_to_bank(&mut self, step: &mut Step<'_>, id: LinkId) {
         let (replica, Some(wallet)) = (self.relay.replica(), &self.wallet) else { return };
         let mut own: SortedSet<Key> = wallet.keys_for_bank(replica, step).into_iter().collect();
-        let restore = self.links.announced_restore(id);
-        let restore = restore.filter(|at| *at != self.mesh_state.resubmitted_for);
-        own.extend(restore.iter().flat_map(|_| wallet.kept_keys()));
         // The gateway follows another bank's payer for only a minute after it gets a settled entry.
         // Send these after every session, or a later return would go unnoticed on this link.
         for key in wallet.awaiting_return(step.now()).take(OWN_PUSHES_MAX) {
             own.remove(&key);
             self.links.send_item(step, replica, id, key, true);
         }
-        match (self.links.push(step, replica, id, &own), restore) {
-            (true, Some(_)) => self.links.sync_soon(step.now_ms, id),
-            (false, Some(resubmitted_for)) => {
-                self.mesh_state.update(step, MeshState { resubmitted_for, ..self.mesh_state });
-            }
-            (_, None) => {}
-        }
+        self.links.push(step, replica, id, &own);
     }
 
     pub(super) fn ingest_from_link(&mut self, step: &mut Step<'_>, id: LinkId, item: &[u8]) {

@@ -100,6 +100,11 @@ impl Engine {
             WalletEffect::Reply { link, reply } => {
                 self.links.send_message(step, link, &Message::Reply(reply))
             }
+            WalletEffect::Dispatch(pages) => {
+                for (header, bytes) in pages {
+                    self.mail.put(step, &header, bytes, Some(header.device));
+                }
+            }
             WalletEffect::SyncSoon(link) => self.links.sync_soon(step.now_ms, link),
         }
     }

@@ -7,6 +7,7 @@
 //! item is checked here.
 
 use super::{Link, Links, lacks_limit};
+use crate::config::CAN_SERVE;
 use crate::control::{LinkRole, MeshStatus};
 use crate::input::LinkId;
 use crate::limit_counters::Cap;
@@ -38,7 +39,7 @@ pub(super) enum Follow {
 impl Link {
     /// Returns whether the peer is listed in the configuration or is an authenticated gateway.
     pub(super) fn is_trusted(&self) -> bool {
-        matches!(self.role, Some(LinkRole::Listed | LinkRole::Gateway(_)))
+        CAN_SERVE && matches!(self.role, Some(LinkRole::Listed | LinkRole::Gateway(_)))
     }
 }
 
@@ -49,7 +50,7 @@ impl Links {
 
     /// Returns whether this node holds a whole bank's records, and so filters what peers receive.
     pub(crate) fn filters(&self) -> bool {
-        self.gateway.is_some() || self.is_archive
+        CAN_SERVE && (self.gateway.is_some() || self.is_archive)
     }
 
     pub(crate) fn set_role(
@@ -136,7 +137,7 @@ impl Links {
 
     /// Returns this node's bank, if the node is a gateway.
     pub(crate) fn gateway_bank(&self) -> Option<BankNumber> {
-        self.gateway
+        self.gateway.filter(|_| CAN_SERVE)
     }
 
     /// Ends a link's subscriptions to authors whose entries it has not submitted for a day.
@@ -204,7 +205,7 @@ impl Links {
     pub(super) fn answer_watches(&mut self, step: &mut Step<'_>, replica: &Replica, id: LinkId) {
         let is_customer = self.honest_peer(replica, id).is_some();
         // An archive node's own list of peers says nothing about whom its bank trusts.
-        let is_gateway = self.gateway.is_some();
+        let is_gateway = self.gateway_bank().is_some();
         let is_allowed = |link: &&mut Link| is_customer || is_gateway && link.role.is_some();
         let Some(link) = self.links.get_mut(&id).filter(is_allowed) else { return };
         for Watched { author, held } in core::mem::take(&mut link.watches) {
@@ -245,7 +246,7 @@ impl Links {
 
     pub(crate) fn count_peers(&self, replica: &Replica, status: &mut MeshStatus) {
         status.is_archive = self.is_archive;
-        for (id, link) in self.links.all().filter(|_| self.gateway.is_some()) {
+        for (id, link) in self.links.all().filter(|_| self.gateway_bank().is_some()) {
             let is_unnamed = link.may_be_archive() && !self.is_archive_peer(replica, link);
             status.unnamed_archives.extend(link.proven.filter(|_| is_unnamed));
             // Hubs are recognised by their grant subscriptions.

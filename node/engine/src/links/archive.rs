@@ -26,7 +26,9 @@ impl Links {
     pub(super) fn is_archive_peer(&self, replica: &Replica, link: &Link) -> bool {
         let is_alone = || {
             let mut banks = replica.trust().network().definition().banks.iter().map(|it| it.number);
-            banks.all(|it| Some(it) == self.gateway || replica.trust().of(it).next().is_none())
+            banks.all(|it| {
+                Some(it) == self.gateway_bank() || replica.trust().of(it).next().is_none()
+            })
         };
         link.may_be_archive()
             && self

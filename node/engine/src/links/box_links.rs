@@ -2,6 +2,7 @@
 //! carry mailbox messages, and the bundles of payments that a wallet takes to the bank.
 
 use super::{Link, Links};
+use crate::config::CAN_SERVE;
 use crate::input::{LinkId, LinkKind};
 use crate::limits::PARCEL_EVERY_MS;
 use crate::message::Message;
@@ -21,7 +22,7 @@ pub(crate) struct WebWallet {
 impl Link {
     /// Returns whether the peer is a web wallet, and this node its hub.
     pub(super) fn is_web_wallet(&self) -> bool {
-        self.kind == LinkKind::Post && !self.initiator
+        CAN_SERVE && self.kind == LinkKind::Post && !self.initiator
     }
 
     /// Returns whether the peer is a village hub, and this device a web wallet.
@@ -89,15 +90,27 @@ impl Links {
         }
     }
 
-    /// Returns whether a web wallet may now be given a bundle of payments to carry to the bank, and
-    /// if so starts its cooldown. Its key must be certified and not blocked.
-    pub(crate) fn allow_parcel(&mut self, now_ms: u64, replica: &Replica, id: LinkId) -> bool {
+    /// Returns whether a web wallet may now be given the part of a parcel at `cursor`. Its key must
+    /// be certified and not blocked, and it must pause before it starts again.
+    pub(crate) fn allow_parcel(
+        &mut self,
+        now_ms: u64,
+        replica: &Replica,
+        id: LinkId,
+        cursor: u32,
+    ) -> bool {
         let is_vouched = self.honest_peer(replica, id).is_some();
         let Some(link) = self.links.get_mut(&id).filter(|_| is_vouched) else { return false };
-        let is_due = link.parcel_ms.is_none_or(|last| last.abs_diff(now_ms) >= PARCEL_EVERY_MS);
-        if is_due {
-            link.parcel_ms = Some(now_ms);
+        let is_due = |(at, next): (u64, u32)| {
+            cursor == next && next > 0 || at.abs_diff(now_ms) >= PARCEL_EVERY_MS
+        };
+        link.parcel.is_none_or(is_due)
+    }
+
+    /// Records that a part was sent, and where the next one starts.
+    pub(crate) fn note_parcel(&mut self, now_ms: u64, id: LinkId, next: Option<u32>) {
+        if let Some(link) = self.links.get_mut(&id) {
+            link.parcel = Some((now_ms, next.unwrap_or(0)));
         }
-        is_due
     }
 }

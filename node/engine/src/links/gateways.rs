@@ -36,8 +36,11 @@ impl Links {
                 && link.in_sync.is_some()
                 && !link.is_gateway_proved
         };
-        let links =
-            self.links.front.iter().filter(|(_, link)| self.gateway.is_some() && is_due(link));
+        let links = self
+            .links
+            .front
+            .iter()
+            .filter(|(_, link)| self.gateway_bank().is_some() && is_due(link));
         let challenge = |it: &Link| {
             key_proof::gateway_challenge(&self.network, &it.handshake_hash, it.initiator)
         };
@@ -53,7 +56,9 @@ impl Links {
         signature: Signature,
     ) {
         let is_due = self.links.get(&id).is_some_and(|it| self.expects_gateway_proof(replica, it));
-        let (Some(link), Some(bank)) = (self.links.get_mut(&id), self.gateway) else { return };
+        let (Some(bank), Some(link)) = (self.gateway_bank(), self.links.get_mut(&id)) else {
+            return;
+        };
         if is_due {
             // The peer may reveal more once it has the proof.
             link.next_sync_ms = step.now_ms;
@@ -88,7 +93,7 @@ impl Links {
         let challenge =
             key_proof::gateway_challenge(&self.network, &link.handshake_hash, !link.initiator);
         let is_valid = sign::verify(&key.key, &challenge, &signature).is_ok();
-        if is_valid && self.gateway.is_none() {
+        if is_valid && self.gateway_bank().is_none() {
             self.become_archive(step, id, bank);
         } else if is_valid {
             self.set_role(step, replica, id, LinkRole::Gateway(bank));

@@ -14,6 +14,7 @@ mod sweep;
 pub(crate) use entries::has_open_entries;
 
 use super::{Link, Links, PeerMessage};
+use crate::config::CAN_SERVE;
 use crate::control::LinkRole;
 use crate::error::LoadError;
 use crate::input::{LinkId, Source};
@@ -58,7 +59,8 @@ impl Interbank {
 impl Link {
     /// Returns whether the peer is an authenticated gateway that supports routing.
     pub(super) fn is_router(&self) -> bool {
-        matches!(self.role, Some(LinkRole::Gateway(_)))
+        CAN_SERVE
+            && matches!(self.role, Some(LinkRole::Gateway(_)))
             && self.peer.is_some_and(|peer| peer.supports_interbank)
     }
 
@@ -103,7 +105,7 @@ impl Links {
         message: InterbankMessage,
     ) -> Option<PeerMessage> {
         let link = self.links.get(&id)?;
-        let is_router = self.gateway.is_some() && link.is_router();
+        let is_router = self.gateway_bank().is_some() && link.is_router();
         match message {
             // Keep the routes even so, because the peer's proof may follow them.
             InterbankMessage::Routes(routes) => {

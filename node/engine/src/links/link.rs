@@ -3,6 +3,7 @@
 use super::access::Follow;
 use super::boundary::PeerVillage;
 use super::interbank::InterbankLink;
+use super::mail::MailLink;
 use super::neighbours::Listed;
 use super::notifications::NotificationProgress;
 use super::rate_limits::{ComparisonBudget, Misbehaviour, UncertifiedPeerBudget};
@@ -46,9 +47,10 @@ pub(crate) struct Link {
     pub(super) misbehaviour: Misbehaviour,
     pub(super) stranger_items: UncertifiedPeerBudget,
     pub(super) notifications: NotificationProgress,
-    /// When this link was last sent a bundle of payments to carry to the bank, in Unix
-    /// milliseconds.
-    pub(super) parcel_ms: Option<u64>,
+    /// When this link was last sent a part of a parcel, in Unix milliseconds, and the cursor of
+    /// the next part.
+    pub(super) parcel: Option<(u64, u32)>,
+    pub(super) mail: MailLink,
     pub(super) role: Option<LinkRole>,
     /// The capabilities that the peer announced in its last session.
     pub(super) peer: Option<PeerTraits>,
@@ -98,7 +100,8 @@ impl Link {
             misbehaviour: Misbehaviour::new(now_ms),
             stranger_items: UncertifiedPeerBudget::new(now_ms),
             notifications: NotificationProgress::default(),
-            parcel_ms: None,
+            parcel: None,
+            mail: MailLink::default(),
             role: None,
             peer: None,
             carrying: UploadState::default(),

@@ -103,16 +103,15 @@ impl Links {
 
     /// Sends the peer those of this device's entries and receipts (`own`) that a sync session might
     /// not deliver. Each is sent once per link, and again if its author gets new bank records.
-    /// Returns whether any was sent.
     pub(crate) fn push(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
         id: LinkId,
         own: &SortedSet<Key>,
-    ) -> bool {
+    ) {
         if own.is_empty() {
-            return false;
+            return;
         }
         // A gateway takes only a few late entries in a session, unless it knows this device.
         let is_gateway = self.is_gateway(id);
@@ -128,13 +127,12 @@ impl Links {
             Key::Receipt(..) => replica.is_cached(key),
             _ => true,
         };
-        let Some(link) = self.links.get_mut(&id) else { return false };
+        let Some(link) = self.links.get_mut(&id) else { return };
         let fresh = own.iter().filter(|key| !link.pushed.contains(*key) && !carried(key));
         let keys: Vec<Key> = fresh.take(OWN_PUSHES_MAX).copied().collect();
         link.pushed.retain(|key| own.contains(key));
         link.pushed.extend(&keys);
         keys.iter().for_each(|key| self.send_item(step, replica, id, *key, true));
-        !keys.is_empty()
     }
 
     /// Forgets which of an author's items were pushed to peers, so that they are pushed again. A

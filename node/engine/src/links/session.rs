@@ -114,8 +114,9 @@ impl Links {
         }
         self.apply_boundary(replica, link, &mut terms);
         terms.filter = self.session_filter(replica, id);
-        terms.is_gateway = self.gateway.is_some();
+        terms.is_gateway = self.gateway_bank().is_some();
         terms.supports_interbank = self.supports_interbank(replica);
+        terms.supports_mail = true;
         // Announce this node's sync capabilities, unless both ends are ordinary nodes that
         // replicate everything and have already exchanged them.
         terms.announces =
@@ -152,6 +153,7 @@ impl Links {
         let handled = session.handle(bytes, replica, step);
         if handled.is_ok() {
             link.peer = session.peer().or(link.peer);
+            link.mail.is_supported |= link.peer.is_some_and(|peer| peer.supports_mail);
         }
         match handled {
             Ok(outs) if !outs.is_empty() => return Some(PeerMessage::Session(outs)),

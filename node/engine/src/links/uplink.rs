@@ -37,6 +37,8 @@ pub(super) struct UploadState {
     /// their receipts.
     introduced: SortedSet<AuthorId>,
     pub(super) watched: SortedSet<AuthorId>,
+    /// Whether the last session left entries for the next.
+    pub(super) has_more: bool,
 }
 
 impl UploadState {
@@ -146,7 +148,9 @@ impl Links {
     /// the maximum number, schedules the next session early.
     pub(super) fn finish_upload(&mut self, step: &Step<'_>, id: LinkId) {
         let (now, Some(link)) = (step.now(), self.links.front.get_mut(&id)) else { return };
-        let Some(chosen) = link.carrying.chosen.take() else { return };
+        let chosen = link.carrying.chosen.take();
+        link.carrying.has_more = chosen.as_ref().is_some_and(|it| it.len() == OFFERED_PAYERS_MAX);
+        let Some(chosen) = chosen else { return };
         link.carrying.offered.extend(chosen.iter().map(|(author, state)| (*author, (*state, now))));
         if link.is_uplink() {
             chosen
@@ -154,7 +158,7 @@ impl Links {
                 .for_each(|(author, state)| self.carrier.mark_offered(now, author, *state));
             self.carrier.reported.extend(&link.offered);
         }
-        if chosen.len() == OFFERED_PAYERS_MAX {
+        if link.carrying.has_more {
             self.sync_soon(step.now_ms, id);
         }
     }

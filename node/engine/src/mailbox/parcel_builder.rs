@@ -4,8 +4,9 @@
 use super::{Mailbox, MailboxContext};
 use crate::input::LinkId;
 use crate::limit_counters::Cap;
-use crate::limits::{PARCEL_BYTES_MAX, PARCEL_OTHERS_BYTES_MAX};
-use crate::parcel::{self, Parcel};
+use crate::limits::{PARCEL_AUTHORS_MAX, PARCEL_BYTES_MAX, PARCEL_OTHERS_BYTES_MAX};
+use crate::mail_store::MailStore;
+use crate::parcel::{self, NO_PART, Parcel};
 use crate::wallet::Wallet;
 use alloc::vec::Vec;
 use hundi_ledger::id::{AuthorId, Serial};
@@ -13,6 +14,7 @@ use hundi_ledger::limits::HALF_AGE_AWAY_SECONDS;
 use hundi_ledger::record::entry::Kind;
 use hundi_ledger::replica::author::Author;
 use hundi_ledger::replica::{Key, Shelf};
+use hundi_ledger::sort::OrderBy;
 use hundi_ledger::sorted::SortedSet;
 
 /// A partly built bundle of items (parcel) for a phone to carry to the bank.
@@ -24,8 +26,6 @@ struct ParcelBuilder {
     now: u32,
     /// Remaining capacity, in bytes.
     room: usize,
-    /// Number of payments in the bundle for which the hub's mailbox holds no receipt.
-    unanswered: usize,
     /// Whether an item was left out for lack of room.
     is_full: bool,
 }
@@ -45,67 +45,79 @@ impl ParcelBuilder {
 }
 
 impl Mailbox {
-    /// Sends a phone the bundle of items that it asked to carry to the bank. An uncertified,
-    /// blocked or rate-limited phone gets an empty one.
+    /// Sends a phone the part of the parcel that it asked for. An uncertified, blocked or
+    /// rate-limited phone gets an empty one.
     pub(crate) fn send_parcel(
         &self,
         context: &mut MailboxContext<'_, '_>,
-        link: LinkId,
+        (link, cursor): (LinkId, u32),
         own: Option<&Wallet>,
+        mail: &MailStore,
     ) {
-        let is_allowed = context.links.allow_parcel(context.step.now_ms, context.replica, link);
-        let ParcelBuilder { parcel, is_full, .. } =
-            if is_allowed { self.pack(context, own) } else { ParcelBuilder::default() };
-        if is_full {
-            context.step.limit_reached(Cap::ParcelBytes);
+        let now_ms = context.step.now_ms;
+        let mut parcel = Parcel::default();
+        if cursor != NO_PART && context.links.allow_parcel(now_ms, context.replica, link, cursor) {
+            let packing = self.pack(context, cursor, own, mail);
+            parcel = packing.parcel;
+            let has_parts = context.links.supports_mail(link);
+            if packing.is_full || parcel.next.is_some() && !has_parts {
+                context.step.limit_reached(Cap::ParcelBytes);
+            }
+            parcel.next = parcel.next.filter(|_| has_parts);
+            context.links.note_parcel(now_ms, link, parcel.next);
         }
         for message in parcel::messages(parcel) {
             context.links.send_message(context.step, link, &message);
         }
     }
 
-    /// Builds the bundle of items for a phone to carry to the bank. Local payers go first. A hub
-    /// that is also an archive node packs no others, because it holds a whole bank's payments.
-    fn pack(&self, context: &MailboxContext<'_, '_>, own: Option<&Wallet>) -> ParcelBuilder {
+    /// Packs the local people from `cursor` on, in the order of their hashes. The last part adds
+    /// other payers, unless the hub is an archive node and holds a whole bank's payments.
+    fn pack(
+        &self,
+        context: &MailboxContext<'_, '_>,
+        cursor: u32,
+        own: Option<&Wallet>,
+        mail: &MailStore,
+    ) -> ParcelBuilder {
         let (replica, shelf) = (context.replica, &*context.step);
         let devices: SortedSet<AuthorId> =
             context.links.neighbours().chain(context.links.neighbours.cut_off()).collect();
-        let payers = self.letters.iter().map(|(address, _)| address.payer);
-        let village = payers.chain(self.villagers.iter()).chain(devices.iter().copied());
+        let parties = self.letters.iter().flat_map(|(it, letter)| {
+            [Some(it.payer), it.payee.filter(|_| letter.payment.is_some())]
+        });
+        let senders = mail.iter(None).filter(|(it, _)| !it.is_notice).map(|(it, _)| it.device);
+        let village = parties.flatten().chain(self.villagers.iter()).chain(devices).chain(senders);
         let village: SortedSet<AuthorId> = village.chain(own.map(Wallet::author)).collect();
+        let place = |id: &AuthorId| ((replica.positions().of(id) >> 32) as u32).min(NO_PART - 1);
+        let mut people = Vec::from_iter(village.iter().map(|id| (place(id), id)));
+        people.retain(|(at, _)| *at >= cursor);
+        people.order_by(|(at, _)| *at);
         let mut packing = ParcelBuilder {
             now: context.now(),
             room: PARCEL_BYTES_MAX,
             ..ParcelBuilder::default()
         };
-        for id in &village {
-            let Some(author) = replica.author(id, shelf) else { continue };
-            let before = packing.parcel.items.len();
-            self.pack_payer(&mut packing, id, author, shelf);
-            // If a user needs a new offline limit but has no payments in the bundle, add the user's
-            // enrolment grant. The bank replies only about authors that appear in the bundle.
-            let is_due = |at: u32| at.saturating_add(HALF_AGE_AWAY_SECONDS) < context.now();
-            let newest = author.grants().next_back();
-            let waits =
-                newest.is_some_and(|it| it.serial == Serial::ENROLMENT || is_due(it.not_before));
-            if waits && packing.parcel.items.len() == before {
-                packing.add(shelf.item(&Key::Grant(*id, Serial::ENROLMENT)));
+        for (count, (at, id)) in people.into_iter().enumerate() {
+            if at > cursor && (count >= PARCEL_AUTHORS_MAX || packing.room < PARCEL_BYTES_MAX / 2) {
+                packing.parcel.next = Some(at);
+                return packing;
             }
-        }
-        let own = own.into_iter().flat_map(Wallet::own_keys);
-        for key in own.filter(|key| matches!(key, Key::Receipt(..))) {
-            packing.add(shelf.item(&key));
-        }
-        // For payees that are not users of this hub, the hub cannot tell which receipt belongs to
-        // which payment. Include their newest receipts instead.
-        let waiting = || self.letters.iter().filter(|(_, letter)| letter.payment.is_some());
-        let silent = waiting().filter_map(|(address, _)| address.payee).chain(devices);
-        for payee in silent.filter(|it| !self.villagers.contains(it)).collect::<SortedSet<_>>() {
-            let owed = waiting().filter(|(address, _)| address.payee == Some(payee)).count();
-            let signed = replica.receipts().filter(|(signer, _)| **signer == payee);
-            let signed: Vec<Key> = signed.map(|(_, id)| Key::receipt(payee, *id)).collect();
-            for key in signed.iter().rev().take(owed + packing.unanswered) {
-                packing.add(shelf.item(key));
+            if let Some(author) = replica.author(id, shelf) {
+                self.pack_person(&mut packing, id, author, shelf);
+            }
+            // The hub cannot tell which payment a receipt is for, unless its signer uses the hub.
+            if let Some(own) = own.filter(|it| it.author() == *id) {
+                for key in own.own_keys().iter().filter(|key| matches!(key, Key::Receipt(..))) {
+                    packing.add(shelf.item(key));
+                }
+            } else if !self.villagers.contains(id) {
+                for receipt in replica.receipts_of(id) {
+                    packing.add(shelf.item(&Key::receipt(*id, *receipt)));
+                }
+            }
+            for (_, piece) in mail.iter(Some(*id)).filter(|(it, _)| !it.is_notice) {
+                packing.add(Some(piece.bytes.clone()));
             }
         }
         if context.links.filters() {
@@ -118,6 +130,26 @@ impl Mailbox {
             }
         });
         packing
+    }
+
+    /// Adds a local person's payments. If there are none and a new limit is due, adds the enrolment
+    /// grant, because the bank replies only about authors that appear in the parcel.
+    fn pack_person(
+        &self,
+        packing: &mut ParcelBuilder,
+        id: &AuthorId,
+        author: &Author,
+        shelf: &dyn Shelf,
+    ) {
+        let before = packing.parcel.items.len();
+        self.pack_payer(packing, id, author, shelf);
+        let is_due = |at: u32| at.saturating_add(HALF_AGE_AWAY_SECONDS) < packing.now;
+        let newest = author.grants().next_back();
+        let waits =
+            newest.is_some_and(|it| it.serial == Serial::ENROLMENT || is_due(it.not_before));
+        if waits && packing.parcel.items.len() == before {
+            packing.add(shelf.item(&Key::Grant(*id, Serial::ENROLMENT)));
+        }
     }
 
     /// Adds a payer's pending entries and their receipts, and a double-spend proof if the bank has
@@ -139,15 +171,13 @@ impl Mailbox {
             packing.add(shelf.item(&Key::Grant(*id, Serial::ENROLMENT)));
             packing.add(shelf.item(&Key::Checkpoint(*id)));
         }
-        let receipts = || self.letters.of_payer(id).filter(|(_, letter)| letter.receipt.is_some());
         for claim in author.entries().chain(author.cached()) {
             let pays = matches!(claim.kind, Kind::PAYMENT | Kind::REFUND);
             if packing.add(shelf.item(&Key::entry(*id, claim.id))) && pays {
                 packing.parcel.payments += 1;
-                packing.unanswered += usize::from(receipts().all(|(it, _)| it.entry != claim.id));
             }
         }
-        for (_, letter) in receipts() {
+        for (_, letter) in self.letters.of_payer(id) {
             packing.add(letter.receipt.clone());
         }
     }

@@ -37,8 +37,6 @@ pub(super) struct Coverage {
     /// The claims that the bank has postponed since this cover arrived. They are sent last, so
     /// that they cannot fill every request.
     postponed: SortedSet<Hash>,
-    /// The cover's number as the bank last reported it.
-    announced: Option<u64>,
 }
 
 #[derive(Default, BorshSerialize, BorshDeserialize)]
@@ -80,6 +78,15 @@ impl Coverage {
 
     pub(super) fn is_pending(&self, id: &Hash) -> bool {
         self.pending.contains(id)
+    }
+
+    pub(super) fn is_claiming(&self, id: &Hash) -> bool {
+        self.status(id) == Some(GuaranteeStatus::Claiming)
+    }
+
+    /// The signed cover, or nothing.
+    pub(super) fn signed(&self) -> &[u8] {
+        self.settings.cover.as_ref().map_or(&[], |(_, bytes)| bytes)
     }
 
     /// Deletes the mark of a sale that is being archived.
@@ -171,7 +178,20 @@ impl Wallet {
         });
         let changes = concerned.filter_map(|it| Some((it.id, self.next_mark(step, replica, it)?)));
         for (id, mark) in Vec::from_iter(changes) {
+            self.correspondence.is_current &= mark.entry.is_empty();
             self.coverage.store(step, id, mark);
+        }
+    }
+
+    /// Claims a guaranteed sale that a restored bank no longer pays.
+    pub(super) fn reclaim(&mut self, step: &mut Step<'_>, id: &Hash) {
+        let is_unclaimed =
+            |it: &Guarantee| matches!(it.status, GuaranteeStatus::Open | GuaranteeStatus::Settled);
+        let record = self.records.get(id).filter(|it| it.state != PaymentState::Refused);
+        let entry = record.and_then(|it| step.item(&Key::entry(it.author(), *id)));
+        if let Some((guarantee, entry)) = self.guarantee(id).filter(is_unclaimed).zip(entry) {
+            let guarantee = Guarantee { status: GuaranteeStatus::Claiming, ..guarantee };
+            self.coverage.store(step, *id, Mark { guarantee, entry });
         }
     }
 
@@ -209,14 +229,22 @@ impl Wallet {
         bytes: Vec<u8>,
         answers: &[(Hash, Result<(), ClaimError>)],
     ) {
-        let Some(cover) = Cover::verify(&bytes, replica.trust(), &self.keys.author) else { return };
         let held = self.coverage.settings.cover.as_ref();
-        if held.is_none_or(|(held, _)| (held.epoch, held.number) < (cover.epoch, cover.number)) {
-            self.coverage.announced = None;
-            self.coverage.postponed.clear();
-            self.coverage.settings.cover = Some((Cover::clone(&cover), bytes));
-            step.put_state(COVER_KEY.to_vec(), &self.coverage.settings);
+        if bytes != self.coverage.signed() {
+            let Some(cover) = Cover::verify(&bytes, replica.trust(), &self.keys.author) else {
+                return;
+            };
+            let rank = |it: &Cover| (it.epoch, it.number);
+            let is_newer = |held: &Cover| {
+                rank(held) < rank(&cover) && Cover { epoch: cover.epoch, ..held.clone() } != *cover
+            };
+            if held.is_none_or(|(held, _)| is_newer(held)) {
+                self.coverage.postponed.clear();
+                self.coverage.settings.cover = Some((Cover::clone(&cover), bytes));
+                step.put_state(COVER_KEY.to_vec(), &self.coverage.settings);
+            }
         }
+        self.correspondence.is_current = false;
         for (id, answer) in answers {
             let status = match answer {
                 Ok(()) | Err(ClaimError::AlreadyPaid) => GuaranteeStatus::Paid,
@@ -236,7 +264,10 @@ impl Wallet {
     }
 
     pub(crate) fn announce_cover(&mut self, number: u64) {
-        self.coverage.announced = Some(number);
+        let held = self.coverage.settings.cover.as_ref();
+        if held.is_none_or(|(it, _)| it.number != number) {
+            (self.correspondence.is_news_due, self.correspondence.is_current) = (true, false);
+        }
     }
 
     pub(crate) fn set_guaranteed_only(&mut self, step: &mut Step<'_>, is_on: bool) {
@@ -250,33 +281,35 @@ impl Wallet {
             && record.state != PaymentState::Refused
     }
 
-    fn claims(&self) -> impl Iterator<Item = CoverClaim> {
-        let claim = |id| {
+    pub(super) fn claims(&self) -> impl Iterator<Item = (Hash, CoverClaim)> {
+        let claim = |id: &Hash| {
             let mark = self.coverage.marks.get(id).filter(|it| !it.entry.is_empty())?;
             let record =
                 self.records.get(id).filter(|it| it.verdict == Some(PayeeVerdict::Accepted))?;
-            Some(CoverClaim::new(mark.entry.clone(), record.receipt.as_ref()?.1.clone()))
+            Some((*id, CoverClaim::new(mark.entry.clone(), record.receipt.as_ref()?.1.clone())))
         };
         let Coverage { pending, postponed, .. } = &self.coverage;
         pending.difference(postponed).chain(postponed).filter_map(claim)
     }
 
     pub(crate) fn cover_exchange(&self) -> CoverExchange {
-        let (held, announced) = (self.coverage.settings.cover.as_ref(), self.coverage.announced);
-        let claims = Vec::from_iter(self.claims().take(CLAIMS_PER_REQUEST_MAX));
-        let is_outdated = announced.is_some() && announced != held.map(|(it, _)| it.number);
-        let cover = held.map(|(_, bytes)| bytes.clone()).unwrap_or_default();
-        CoverExchange { is_due: is_outdated || !claims.is_empty(), cover, claims }
+        let claims = Vec::from_iter(self.claims().map(|it| it.1).take(CLAIMS_PER_REQUEST_MAX));
+        let is_due = self.correspondence.is_news_due || !claims.is_empty();
+        CoverExchange { is_due, cover: self.coverage.signed().to_vec(), claims }
     }
 
     pub(crate) fn cover_view(&self, replica: &Replica, now: u32) -> CoverView {
         let active = self.active_cover(replica, now, 1);
-        let is_claimed = |id: &&Hash| self.coverage.status(id) == Some(GuaranteeStatus::Claiming);
         CoverView {
             cover: self.coverage.settings.cover.as_ref().map(|(cover, _)| cover.clone()),
             room: active.map_or(Amount::ZERO, |it| it.room(None, self.pending_sales())),
             pending: sum(self.pending_sales().map(|(_, amount)| amount)),
-            claims_due: self.coverage.pending.iter().filter(is_claimed).count(),
+            claims_due: self
+                .coverage
+                .pending
+                .iter()
+                .filter(|id| self.coverage.is_claiming(id))
+                .count(),
             is_active: active.is_some_and(|it| !it.terms.ceiling.is_zero()),
             is_guaranteed_only: self.coverage.settings.is_guaranteed_only,
         }

@@ -5,6 +5,7 @@ use crate::input::{LinkId, Source};
 use crate::message::Reply;
 use alloc::vec::Vec;
 use hundi_ledger::id::{AuthorId, Hash};
+use hundi_ledger::mail::Header;
 use hundi_ledger::replica::Key;
 use hundi_ledger::trust::VerifiedItem;
 
@@ -25,6 +26,8 @@ pub(crate) enum WalletEffect {
     /// Acknowledges an accepted or refused payment to connected hubs and, if it was accepted, sends
     /// the payer this device's bank-signed name.
     Answered(Hash),
+    /// Stores the pages of this device's new dispatch.
+    Dispatch(Vec<(Header, Vec<u8>)>),
     /// Schedules an early sync session on a link, to acknowledge a payment that the peer has
     /// pushed.
     SyncSoon(LinkId),

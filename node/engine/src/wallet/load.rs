@@ -3,6 +3,7 @@
 use super::archive::{ARCHIVE_PAGE_PREFIX, INDEX_PREFIX};
 use super::cover::COVER_KEY;
 use super::lookup::holds;
+use super::mail::MAIL_KEY;
 use super::names::NAME_PREFIX;
 use super::parts::PART_PREFIX;
 use super::record::{LOG_KEY, OpenRequest, Record, is_request_key, is_state_key};
@@ -43,6 +44,8 @@ impl Wallet {
                     wallet.names.load(&network, key, &bytes)?;
                 } else if let Some(suffix) = key.strip_prefix(COVER_KEY) {
                     wallet.coverage.load(suffix, &bytes).ok_or(LoadError::State(key))?;
+                } else if let Some(suffix) = key.strip_prefix(MAIL_KEY) {
+                    wallet.correspondence.load(suffix, &bytes).ok_or(LoadError::State(key))?;
                 } else if key == SUSPENDED_KEY {
                     wallet.suspended = read(&key, &bytes)?;
                 } else if let Some(suffix) = key.strip_prefix(INDEX_PREFIX) {

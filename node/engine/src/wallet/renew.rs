@@ -4,7 +4,8 @@
 //! When connected, the device requests the next grant by signing an entry under its newest one. Any
 //! entry under the newest grant ends the older one. The device therefore delays the request until
 //! the newest grant is several hours old, and until then pays from that grant only if it must.
-//! Among neighbours the answer may take weeks, so it gives up only a grant that is nearly finished.
+//! Among neighbours the answer may take weeks, so it gives up only a grant that is nearly finished,
+//! or asks when a courier could otherwise be too late.
 
 use super::lookup::checkpoint;
 use super::record::Record;
@@ -25,6 +26,8 @@ use hundi_ledger::verdict::payer::{grants_in_use, left, open_grants};
 
 /// A grant with this little time left is replaced through neighbours: a daily courier's round trip.
 const ROUND_TRIP_SECONDS: u32 = 48 * 3_600;
+/// Added to a courier's lead: trips are late, and a phone is not at the box every day.
+const LEAD_MARGIN_SECONDS: u32 = 4 * 24 * 3_600;
 /// A bulletin older than this means that the neighbours no longer reach the bank.
 const BULLETIN_AGE_SECONDS_MAX: u32 = 36 * 3_600;
 
@@ -110,6 +113,7 @@ impl Wallet {
             return Some(Renewal::Restart(grant()));
         }
         let age = clock.saturating_sub(newest.not_before);
+        let lead = self.correspondence.lead_seconds();
         let is_due = older.is_none_or(|older| match contact {
             Contact::Gateway { has_village } => {
                 // A phone that has joined a village does not wait for its longer halves. The bank
@@ -119,6 +123,11 @@ impl Wallet {
                         || has_village && !self.has_recent_request(clock));
                 is_outdated
                     || age >= newest.renewal_age_seconds() && !self.can_wait(older, newest, clock)
+            }
+            _ if lead > 0 => {
+                age >= HALF_AGE_AWAY_SECONDS
+                    && (self.is_nearly_finished(older, clock)
+                        || newest.expiry.saturating_sub(clock) < lead + LEAD_MARGIN_SECONDS)
             }
             // The bank's signed time stands still at a relay that is cut off.
             Contact::Anonymous => {

@@ -27,6 +27,8 @@ impl Wallet {
     ) {
         if subject == Subject::Author(self.keys.author) {
             self.check_own_key(step, replica);
+            // A device that has just been enrolled can now write to its bank.
+            self.correspondence.is_current &= self.mail().news_at > 0;
         }
         self.update(step, replica, subject);
         self.revalidate_waiting(step, replica, Some(subject));
@@ -47,7 +49,8 @@ impl Wallet {
         let settled = settled.filter(|record| record.state == PaymentState::Settled);
         // Also revisit finished payments whose settlement deadline has passed, to delete their
         // stored entries.
-        let ending = self.kept_records(author_of(subject)).filter(|it| has_lapsed(replica, it));
+        let ending = self.kept_records(author_of(subject));
+        let ending = ending.filter(|it| self.has_lapsed(replica, it));
         let open = self.open.iter().chain(&self.lapsed);
         let open = open.filter_map(|id| self.records.get(id)).chain(ending);
         let records: Vec<Record> = open.chain(settled).filter(concerned).cloned().collect();
@@ -58,7 +61,7 @@ impl Wallet {
                 let time = replica.bank_time(record.author().bank).max(step.now());
                 record.outcome_in(held, record.outgoing && self.is_own_chain(held), time)
             });
-            let lapsed = has_lapsed(replica, &record);
+            let lapsed = self.has_lapsed(replica, &record);
             let is_cleared = record.awaits_clearing && !self.awaits_clearing(&record, step.now());
             if outcome.is_some() && outcome != record.outcome {
                 record.outcome = outcome;
@@ -74,6 +77,17 @@ impl Wallet {
         if let Subject::Author(author) = subject {
             self.detect_lost(replica, step, &author);
         }
+    }
+
+    /// Returns whether the payment's deadline and any outcome are `KEPT_S` old by the bank's clock.
+    /// A decided payment also needs a notice of that age, because a restore can lose it.
+    fn has_lapsed(&self, replica: &Replica, record: &Record) -> bool {
+        let bank = record.author().bank;
+        let until = record.claim_until.max(record.outcome_at.unwrap_or(0)).saturating_add(KEPT_S);
+        let is_at_risk = bank == self.keys.author.bank && !record.is_open() && record.is_kept();
+        let bank_time = replica.bank_time(bank);
+        bank_time > until
+            && (!is_at_risk || self.correspondence.confirms(&record.id, until, bank_time))
     }
 
     /// Returns whether the bank's `checkpoint` follows this device's log, and not a clone's: this
@@ -92,7 +106,7 @@ impl Wallet {
         replica: &Replica,
         mut record: Record,
     ) {
-        let lapsed = has_lapsed(replica, &record);
+        let lapsed = self.has_lapsed(replica, &record);
         record.ended = lapsed;
         let changed = record.update_state(lapsed);
         record.awaits_clearing = self.awaits_clearing(&record, step.now());
@@ -118,6 +132,9 @@ impl Wallet {
         }
         if !open {
             let key = Key::entry(author, id);
+            if !kept {
+                self.correspondence.forget(step, &id);
+            }
             if !kept && !holds(replica, step, &key) {
                 step.delete_item(key);
             }
@@ -155,12 +172,6 @@ pub(super) fn outcome_time(
         Outcome::Contested => replica.bank_time(record.author().bank).max(step.now()),
         _ => step.now(),
     }
-}
-
-/// Returns whether the payment's deadline and any outcome are `KEPT_S` old by the bank's clock.
-fn has_lapsed(replica: &Replica, record: &Record) -> bool {
-    let bank_time = replica.bank_time(record.author().bank);
-    bank_time > record.claim_until.max(record.outcome_at.unwrap_or(0)).saturating_add(KEPT_S)
 }
 
 fn lists_returned_payment(replica: &Replica, shelf: &dyn Shelf, subject: Subject) -> bool {

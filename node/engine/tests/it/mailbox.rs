@@ -9,6 +9,7 @@ use hundi_engine::limits::{LETTERS_TO_WHOMEVER_MAX, LINKS_MAX};
 use hundi_engine::parcel::{self, Parcel, ParcelSubjects};
 use hundi_engine::{Config, Input, LinkId, ask};
 use hundi_ledger::id::Hash;
+use hundi_ledger::mail::is_mail;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::Key;
@@ -23,7 +24,7 @@ const PAYER: usize = 1;
 const PAYEE: usize = 2;
 const THIRD: usize = 3;
 
-fn village(people: u8) -> World {
+pub fn village(people: u8) -> World {
     let mut world = World::new();
     add_box(&mut world, 200, 1..=people);
     for seed in 1..=people {
@@ -39,7 +40,7 @@ fn add_box(world: &mut World, seed: u8, knows: RangeInclusive<u8>) -> usize {
     added
 }
 
-fn connect_to_box(world: &mut World, page: usize) -> LinkId {
+pub fn connect_to_box(world: &mut World, page: usize) -> LinkId {
     let link = world.connect(page, BOX, Over::Post);
     world.run();
     link
@@ -68,7 +69,9 @@ fn letters(world: &World) -> usize {
 /// records that the hub gives the phone to carry to the bank.
 pub fn exchange_parcel(world: &mut World, courier: usize, answers: Vec<Vec<u8>>) -> Parcel {
     let link = connect_to_box(world, courier);
-    parcel::leave(answers).for_each(|bytes| world.input(BOX, Input::Message { link, bytes }));
+    for bytes in parcel::leave(answers, parcel::FIRST_PART) {
+        world.input(BOX, Input::Message { link, bytes });
+    }
     world.run();
     world.cut(link);
     world.parcel.take().unwrap()
@@ -76,7 +79,7 @@ pub fn exchange_parcel(world: &mut World, courier: usize, answers: Vec<Vec<u8>>)
 
 /// Returns how many of `items` are log entries, receipts and other records, in that order.
 fn count_kinds(world: &World, items: &[Vec<u8>]) -> [usize; 3] {
-    items.iter().fold([0; 3], |mut counts, item| {
+    items.iter().filter(|it| !is_mail(it)).fold([0; 3], |mut counts, item| {
         counts[match Item::decode(&world.bank.id(), item).unwrap() {
             Item::Entry(_) => 0,
             Item::Receipt(_) => 1,
@@ -271,7 +274,8 @@ fn one_trip_between_hub_and_bank_settles_100_payments() {
     world.cut_all();
     let parcel = exchange_parcel(&mut world, courier, Vec::new());
     assert_eq!((parcel.payments, &count_kinds(&world, &parcel.items)[..2]), (100, &[100, 100][..]));
-    assert!(parcel.items.iter().map(Vec::len).sum::<usize>() < 55_000);
+    let bytes = |mail| parcel.items.iter().filter(|it| is_mail(it) == mail).map(Vec::len).sum();
+    assert!(matches!([false, true].map(bytes), [..55_000_usize, ..10_000]));
     assert_eq!(world.entries_stored(courier), 0, "it merges nothing");
 
     // The hub must hand out the same bundle for the bank again, although the first copy was lost

@@ -19,6 +19,7 @@ mod fan_out;
 mod gateways;
 mod interbank;
 mod links;
+mod mail;
 mod mailbox;
 mod malicious_payer;
 mod names;

@@ -135,30 +135,6 @@ fn payment_lost_by_bank_is_uploaded_again() {
 }
 
 #[test]
-fn payee_resubmits_payments_once_per_bank_backup_restore() {
-    let (mut world, [gateway, _, shop], payments) = market();
-    for (seed, id) in PAYERS.zip(&payments) {
-        world.decide(shop, seed, *id, Outcome::Settled);
-    }
-    let mut submitted_after = |at: Option<u32>, is_bank: bool| {
-        let restored = world.add_filtering_gateway(1);
-        world.publish(restored, world.devices[gateway].store.items.values().cloned().collect());
-        at.into_iter().for_each(|at| world.control(restored, Control::Restored { at }));
-        match is_bank {
-            true => drop(world.call_bank(shop, restored)),
-            false => world.meet(shop, restored, 60),
-        }
-        world.crash(shop);
-        world.reported_to_bank(restored).len()
-    };
-    assert_eq!(submitted_after(None, true), 0);
-    assert_eq!(submitted_after(Some(1), false), 0);
-    assert_eq!(submitted_after(Some(1), true), payments.len());
-    assert_eq!(submitted_after(Some(1), true), 0);
-    assert_eq!(submitted_after(Some(2), true), payments.len());
-}
-
-#[test]
 fn large_backlog_uploads_over_several_sessions() {
     const COUNT: u32 = 600;
     let mut world = World::new();

@@ -67,7 +67,11 @@ fn balance_with(device: &DeviceView<'_>, stored: &Value) -> Result<(WalletBalanc
     };
     let is_payment = |it: &PaymentView| it.party.is_some() && !it.is_recall;
     let returning = total(&|it| it.is_recall && is_undecided(it));
-    let counted = stored["entries"].as_u64().unwrap_or(0);
+    let [known, counted, at] = match newer_news(device.engine, stored) {
+        Some(news) => news.map(Some),
+        None => ["spendable", "entries", "at"].map(|field| stored[field].as_u64()),
+    };
+    let counted = counted.unwrap_or(0);
     let since = total(&|it| is_payment(it) && u64::from(it.sequence) >= counted && !has_failed(it));
 
     let mut balance = WalletBalance::default();
@@ -76,11 +80,20 @@ fn balance_with(device: &DeviceView<'_>, stored: &Value) -> Result<(WalletBalanc
     let unreported = total(&|it| is_payment(it) && is_undecided(it) && it.claim_until < device.now);
     let (left, snapshot) = (balance.offline.left_minor, Snapshot::read(stored));
     balance.online = snapshot.map(|it| it.funds(left.saturating_add(returning), unreported));
-    balance.last_known_minor =
-        stored["spendable"].as_u64().map(|it| it.saturating_sub(since).max(left));
+    balance.last_known_minor = known.map(|it| it.saturating_sub(since).max(left));
+    balance.last_known_at = at;
     balance.owed_minor = snapshot.map_or(0, |it| it.late_owed).saturating_add(unreported);
     balance.unreported_minor = unreported;
     Ok((balance, signed.iter().map(|it| u64::from(it.sequence) + 1).max().unwrap_or(0)))
+}
+
+/// Returns the funds in the bank's last notice, the number of entries that they reflect, and their
+/// time, unless the `stored` figures are newer.
+fn newer_news(engine: &Engine, stored: &Value) -> Option<[u64; 3]> {
+    let mail = engine.mail()?;
+    let (news, at) = (mail.news.as_ref()?, u64::from(mail.news_at));
+    let is_newer = stored["news_at"].as_u64() != Some(at) && stored["at"].as_u64() <= Some(at);
+    is_newer.then(|| [news.funds.minor(), news.undecided_from.into(), at])
 }
 
 fn is_undecided(entry: &PaymentView) -> bool {
@@ -108,6 +121,9 @@ pub(super) async fn fetch_account(
         let (balance, entries) = balance_with(device, &stored)?;
         stored["spendable"] = balance.online.map(|it| it.spendable_minor).into();
         stored["entries"] = entries.into();
+        // A finer time would cost a write on every refresh.
+        stored["at"] = (device.now - device.now % 3_600).into();
+        stored["news_at"] = device.engine.mail().map(|it| it.news_at).into();
         batch.put(ACCOUNT.to_owned(), stored.to_string());
         Ok(())
     })

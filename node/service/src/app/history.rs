@@ -102,7 +102,8 @@ pub(crate) fn find(
 ) -> Result<WalletPayment, Refusal> {
     let device = DeviceView { engine, shelf, now, at: id };
     let from_account = || {
-        let is_it = |it: &Value| it["kind"] == "payment" && it["payment_id"] == id;
+        let is_it =
+            |it: &Value| it["id"] == id || it["kind"] == "payment" && it["payment_id"] == id;
         let by_payment_id = || lines::mentioning(engine, id).into_iter().find(is_it);
         let line = lines::get(engine, id).or_else(by_payment_id)?;
         // Unless it has parts, only the lines that mention it are needed, for its refunds.

@@ -1,5 +1,6 @@
 //! The device's copy of the account's payments that it has not signed or received itself, for
-//! times without a network. Each line is stored as the bank lists it.
+//! times without a network. Each line is stored as the bank lists it. The bank's notices add those
+//! that the device has not fetched.
 
 use super::{Batch, parse, submissions, text, update};
 use crate::flow::Host;
@@ -7,6 +8,7 @@ use crate::receipts;
 use crate::routes::DeviceView;
 use hundi_api::app::{NewReceipt, RecordedReceipt, WalletError};
 use hundi_engine::Engine;
+use hundi_ledger::mail::contents::Line;
 use hundi_ledger::sort::OrderBy;
 use hundi_ledger::sorted::SortedSet;
 use serde_json::{Value, json};
@@ -38,7 +40,44 @@ pub(super) fn get(engine: &Engine, id: &str) -> Option<Value> {
 
 /// Returns the lines that mention `word` anywhere, which is faster than parsing all of them.
 pub(super) fn mentioning(engine: &Engine, word: &str) -> Vec<Value> {
+    let mut lines = fetched(engine, word);
+    let since = engine.notes().get(PROGRESS).and_then(|it| parse(it)["since"].as_u64());
+    // An unanswered payment is listed as a submission.
+    let is_submitting = !submissions::list(engine).submissions.is_empty();
+    let news = engine.mail().and_then(|it| it.news.as_ref());
+    for line in news.iter().flat_map(|it| &it.lines) {
+        if since <= Some(line.at.into()) && !(line.is_outgoing && is_submitting) {
+            let line = mailed(line);
+            let is_wanted = get(engine, id(&line)).is_none() && line.to_string().contains(word);
+            lines.extend(is_wanted.then_some(line));
+        }
+    }
+    lines
+}
+
+fn fetched(engine: &Engine, word: &str) -> Vec<Value> {
     engine.notes().below(PREFIX).filter(|it| it.contains(word)).map(parse).collect()
+}
+
+/// Converts a notice's line to the form in which the bank lists it.
+fn mailed(line: &Line) -> Value {
+    let mut listed = json!({});
+    let words = [
+        ("id", Some(line.id.to_string())),
+        ("direction", Some(if line.is_outgoing { "out" } else { "in" }.to_owned())),
+        ("kind", Some(line.refund_of.map_or("payment", |_| "refund").to_owned())),
+        ("standing", Some("settled".to_owned())),
+        ("refund_of", line.refund_of.map(|it| it.to_string())),
+        ("request", line.request.map(|it| it.to_string())),
+        ("other", line.other.map(|it| it.to_string())),
+        ("other_name", Some(line.name.clone())),
+        ("memo", Some(line.memo.clone())),
+    ];
+    for (field, word) in words {
+        listed[field] = word.filter(|it| !it.is_empty()).into();
+    }
+    (listed["at"], listed["amount_minor"]) = (line.at.into(), line.amount.minor().into());
+    listed
 }
 
 pub(super) fn id(line: &Value) -> &str {
@@ -126,7 +165,7 @@ pub(super) async fn fetch_new(host: &Host) -> Result<(), WalletError> {
         let progress = device.engine.notes().get(PROGRESS).map(parse).unwrap_or_default();
         let since = progress["since"].as_u64().unwrap_or(0);
         let is_due = reread_at.is_none_or(|at| at.abs_diff(device.now) >= REREAD_INTERVAL_S);
-        let known = if is_due { mentioning(device.engine, "") } else { Vec::new() };
+        let known = if is_due { fetched(device.engine, "") } else { Vec::new() };
         let open = known.iter().filter(|it| is_undecided(it));
         let back = if reread_at.is_some() { 0 } else { REREAD_S };
         let from = open.map(time).fold(since.saturating_sub(back), u64::min);

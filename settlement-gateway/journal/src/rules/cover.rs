@@ -53,8 +53,8 @@ impl Work<'_> {
         };
         let (terms, currency) = (cover.terms, cover.currency);
         let held = self.bank.covers().get(&device);
-        let known = held.map(|it| it.in_force(terms.present_by.into())).unwrap_or_default();
-        let is_live = !terms.ceiling.is_zero() && self.bank_time <= u64::from(terms.present_by);
+        let known = held.map(|it| it.in_force(terms.claim_until())).unwrap_or_default();
+        let is_live = !terms.ceiling.is_zero() && self.bank_time <= terms.claim_until();
         if is_live && known.max(terms) != known {
             let signed = CoverSigned { device, currency, terms, is_custom: None };
             self.record_exported((COVER, None), &signed, None);
@@ -64,7 +64,8 @@ impl Work<'_> {
     /// Ends the terms whose claim deadline has passed, which frees their part of the pool.
     pub(crate) fn expire_covers(&mut self) {
         let deadlines = self.state().covers.deadlines.iter().copied();
-        let due = deadlines.take_while(|(until, _)| u64::from(*until) < self.bank_time);
+        let time = self.bank_time.saturating_sub(CoverTerms::GRACE_SECONDS.into());
+        let due = deadlines.take_while(|(until, _)| u64::from(*until) < time);
         for deadline in Vec::from_iter(due.take(EXPIRIES_PER_TICK_MAX)) {
             self.record_derived(COVER_EXPIRED, &deadline, Vec::new());
         }

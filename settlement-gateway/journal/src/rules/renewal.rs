@@ -85,8 +85,8 @@ impl OfflineAllowance {
     /// The allowed range of `days`. Checkpoints list a payment until its grant lapses, so longer
     /// grants would leave room for too few payments a day.
     pub const DAYS: RangeInclusive<u8> = 3..=*LONG_HALF_DAYS.end();
-    /// The default for an account in a village.
-    pub const VILLAGE: Self = Self { payments: HALF_PAYMENTS_MAX, days: 10 };
+    /// The default for an account in a village, which has a [weekly](Courier::WEEKLY) courier.
+    pub const VILLAGE: Self = Self { payments: HALF_PAYMENTS_MAX, days: Courier::WEEKLY.days() };
 
     /// Returns the terms of one half. The highest allowance is meant to be spent in full, so it has
     /// spare entries, and no penalty unless the bank has chosen its own.
@@ -104,6 +104,35 @@ impl OfflineAllowance {
 impl Default for OfflineAllowance {
     fn default() -> Self {
         Self { payments: *Self::PAYMENTS.start(), days: *Self::DAYS.start() }
+    }
+}
+
+/// The rhythm of a village's courier, as staff have set it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Courier {
+    /// Days between trips.
+    pub every_days: u8,
+    /// Whether the bank's answers reach the village within a day, and not only at the next visit.
+    pub returns_next_day: bool,
+}
+
+impl Courier {
+    /// The default for a village.
+    pub const WEEKLY: Self = Self { every_days: 7, returns_next_day: false };
+
+    /// The longest that an answer takes if one trip is missed: two intervals and the way back.
+    pub const fn lead_days(self) -> u8 {
+        let back = if self.returns_next_day { 1 } else { self.every_days };
+        self.every_days.saturating_mul(2).saturating_add(back)
+    }
+
+    /// The default lifetime of a half: twice the lead, from 10 days to the longest.
+    pub const fn days(self) -> u8 {
+        match self.lead_days().saturating_mul(2) {
+            ..10 => 10,
+            days if days > *LONG_HALF_DAYS.end() => *LONG_HALF_DAYS.end(),
+            days => days,
+        }
     }
 }
 

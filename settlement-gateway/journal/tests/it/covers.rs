@@ -240,7 +240,7 @@ fn reduced_cover_holds_until_its_deadline_and_then_frees_the_pool() {
     it.cover(1, 0, 0);
     assert!(it.world.operate(OperationKind::TakeBack, 201).is_err());
     it.world.submit_one(&it.sales[0].item);
-    it.world.tick_at(START + u64::from(CoverTerms::PRESENT_SECONDS));
+    it.world.tick_at(START + u64::from(CoverTerms::PRESENT_SECONDS + CoverTerms::GRACE_SECONDS));
     assert_eq!(it.claim(1), Ok(()));
     it.world.tick_at(it.world.now + 1);
     assert_eq!(it.claim(2), Err(ClaimError::Expired));

@@ -1,5 +1,5 @@
 //! Shop cover: staff set it per device, verified merchants get the bank's default, and each device
-//! renews it and claims under it when it asks for its account.
+//! renews it and claims under it by mail, or when it asks for its account.
 
 use super::double_spends::name_of;
 use crate::accounts::trial_balance::saturating_i64;
@@ -15,6 +15,7 @@ use hundi_gateway_service::safety::durability::flush;
 use hundi_gateway_service::signing::with_keys;
 use hundi_gateway_service::{Service, account_ref, amount, parse_author};
 use hundi_gateway_storage::db::notes::shop_verified_at;
+use hundi_gateway_storage::db::villages;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::staff::Role::Reviewer;
@@ -32,8 +33,6 @@ use utoipa::IntoParams;
 
 /// The largest and default page.
 const PAGE_MAX: usize = 200;
-/// The age at which a cover is renewed. A connected shop thus always has 23 of its 30 days left.
-const RENEWAL_SECONDS: u32 = 7 * 86_400;
 
 pub fn commands() -> Vec<Command> {
     vec![
@@ -162,7 +161,10 @@ pub async fn renew(app: &Service, key: PublicKey) -> Result<Option<u64>, Problem
     if held.is_none() && default.is_zero() {
         return Ok(None);
     }
-    let due = app.bank.ask(move |bank| due_renewal(bank, key, default, now)).await?;
+    let village = app.with_db(move |db| villages::for_account(db, &owner.0)).await?;
+    let has_courier = village.courier().is_some();
+    let due_cover = move |bank: &Bank| bank.due_cover(key, default, has_courier, now);
+    let due = app.bank.ask(due_cover).await?;
     if due.is_short {
         app.monitor.limits.count("guarantee_pool");
     }
@@ -170,36 +172,11 @@ pub async fn renew(app: &Service, key: PublicKey) -> Result<Option<u64>, Problem
         return Ok(held);
     }
     // Decide again, in case staff or another gateway were faster.
-    let renewal = move |bank: &Bank| Vec::from_iter(due_renewal(bank, key, default, now).action);
+    let renewal = move |bank: &Bank| Vec::from_iter(due_cover(bank).action);
     if let Err(error) = app.bank.act(renewal).await? {
         tracing::warn!(%error, "a shop's cover was not renewed");
     }
     Ok(app.bank.ask(number).await?)
-}
-
-struct DueRenewal {
-    action: Option<Action>,
-    /// Whether the pool cannot back the ceiling that the device should have.
-    is_short: bool,
-}
-
-fn due_renewal(bank: &Bank, device: PublicKey, default: Amount, now: u32) -> DueRenewal {
-    let held = bank.covers().get(&device);
-    let (old, is_custom) = held.map_or_else(Default::default, |it| (it.terms, it.is_custom));
-    let same = CoverTerms::new(old.ceiling, Some(old.per_payer), now);
-    let wanted = if is_custom { same } else { CoverTerms::new(default, None, now) };
-    let is_backed = |terms: &CoverTerms| {
-        let counted = held.map_or(0, |it| it.used().minor().saturating_add(it.unused()));
-        let more = terms.ceiling.minor().saturating_sub(counted);
-        let currency = bank.authors().get(&device).map(|it| it.currency);
-        more == 0 || currency.is_some_and(|it| i128::from(more) <= bank.free_pool(it))
-    };
-    let is_old = !old.ceiling.is_zero()
-        && old.accept_until.saturating_add(RENEWAL_SECONDS) <= same.accept_until;
-    let terms = [wanted, same].into_iter().find(is_backed);
-    let terms = terms.filter(|it| is_old || it.ceiling != old.ceiling);
-    let action = terms.map(|terms| Action::SetCover { device, terms, is_custom });
-    DueRenewal { action, is_short: !is_backed(&wanted) }
 }
 
 /// Pays an authenticated device's claims, and returns the answers with the cover that includes them.
@@ -237,12 +214,12 @@ pub async fn exchange(
         }
     }
     renew(app, key).await?;
-    response.cover = sign_cover(app, key).await?;
+    response.cover = sign_cover(app, key).await?.map(|it| BASE64.encode(&it));
     Ok(response)
 }
 
 /// Signs a device's cover, once a restore could no longer lose its terms or claims.
-async fn sign_cover(app: &Service, key: PublicKey) -> Result<Option<String>, Problem> {
+pub async fn sign_cover(app: &Service, key: PublicKey) -> Result<Option<Vec<u8>>, Problem> {
     let (certificate, network) = (app.keys.settle_certificate, app.network);
     let draft = app
         .bank
@@ -251,7 +228,7 @@ async fn sign_cover(app: &Service, key: PublicKey) -> Result<Option<String>, Pro
     flush(app, draft.number).await?;
     with_keys(app, move |keys| {
         let signed = sign(&network, draft, &*keys.settle).map_err(Problem::internal)?;
-        Ok(Some(BASE64.encode(&signed.encode())))
+        Ok(Some(signed.encode()))
     })
     .await
 }

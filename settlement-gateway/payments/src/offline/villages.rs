@@ -11,7 +11,7 @@ use hundi_gateway_storage::db::villages;
 use hundi_gateway_types::dto::integrations::ApiScope::{Manage, Read};
 use hundi_gateway_types::dto::staff::Role::Reviewer;
 use hundi_gateway_types::dto::villages::{SetVillage, Village};
-use hundi_journal::renewal::OfflineAllowance;
+use hundi_journal::renewal::{Courier, OfflineAllowance};
 use hundi_node_runtime::village::VillageName;
 use hundi_service::village_box::BoxName;
 use std::ops::RangeInclusive;
@@ -31,7 +31,9 @@ pub fn commands() -> Vec<Command> {
 }
 
 fn render(village: Option<String>, stored: villages::Village) -> Village {
-    Village { village, near: stored.near, payments: stored.payments, days: stored.days }
+    let courier_days = stored.courier().map(|it| it.every_days);
+    let villages::Village { near, payments, days, returns_next_day, .. } = stored;
+    Village { village, near, payments, days, courier_days, returns_next_day }
 }
 
 async fn show(Call { app, at: account, .. }: Call) -> Result<Village, Problem> {
@@ -51,20 +53,63 @@ async fn set(Call { app, at: account, .. }: Call, body: SetVillage) -> Result<Vi
     let payments = check_range("payments", body.payments, OfflineAllowance::PAYMENTS)?;
     let days = check_range("days", body.days, OfflineAllowance::DAYS)?;
     let (customer, _) = find_open(&app, &account).await?;
-    app.with_db(move |db| {
+    let is_resident = match &moves_to {
+        Some(name) => name.is_some(),
+        None => app.with_db(move |db| villages::name_of(db, &customer)).await?.is_some(),
+    };
+    let is_villager = is_resident || near.is_some();
+    let courier = choose_courier(body.courier_days, body.returns_next_day, days, is_villager)?;
+    let usual = match is_villager || courier.is_some() {
+        true => OfflineAllowance::VILLAGE,
+        false => OfflineAllowance::default(),
+    };
+    let settings = villages::Village {
+        near: near.map(|name| name.to_string()),
+        payments: payments.unwrap_or(usual.payments),
+        days: days.or(courier.map(Courier::days)).unwrap_or(usual.days),
+        courier_days: Some(courier.map_or(0, |it| it.every_days)),
+        returns_next_day: courier.is_some_and(|it| it.returns_next_day),
+    };
+    let stored = app.with_db(move |db| {
         moves_to.map_or(Ok(()), |name| villages::set_name(db, &customer, name.as_ref()))?;
-        let village = villages::name_of(db, &customer)?;
-        let is_villager = village.is_some() || near.is_some();
-        let usual =
-            if is_villager { OfflineAllowance::VILLAGE } else { OfflineAllowance::default() };
-        let settings = villages::Village {
-            near: near.map(|name| name.to_string()),
-            payments: payments.unwrap_or(usual.payments),
-            days: days.unwrap_or(usual.days),
-        };
-        Ok(render(village, villages::set(db, &customer, &settings)?))
-    })
-    .await
+        Ok(render(villages::name_of(db, &customer)?, villages::set(db, &customer, &settings)?))
+    });
+    let stored = stored.await?;
+    app.monitor.mail.on_account_change(customer);
+    Ok(stored)
+}
+
+/// Returns the courier that staff have chosen, or the default one if limits of `days` outlast it.
+fn choose_courier(
+    every_days: Option<u8>,
+    returns_next_day: bool,
+    days: Option<u8>,
+    is_villager: bool,
+) -> Result<Option<Courier>, Problem> {
+    let longest = *OfflineAllowance::DAYS.end();
+    let courier =
+        Courier { every_days: every_days.unwrap_or(Courier::WEEKLY.every_days), returns_next_day };
+    let (lead, days) = (courier.lead_days(), days.unwrap_or(longest));
+    match every_days {
+        Some(0) => return Ok(None),
+        None if !returns_next_day => return Ok((is_villager && lead < days).then_some(courier)),
+        _ if lead < days => return Ok(Some(courier)),
+        _ => {}
+    }
+    let advice = if lead < longest {
+        format!("give limits at least {} days", lead + 1)
+    } else if (Courier { returns_next_day: true, ..courier }).lead_days() < longest {
+        "send the courier more often, or back within a day".to_owned()
+    } else {
+        "send a courier at least every 14 days, and back within a day".to_owned()
+    };
+    let back = if returns_next_day { 1 } else { u32::from(courier.every_days) };
+    Err(Problem::input(format!(
+        "with a courier every {} days, a new limit takes up to {} days to arrive if one trip is \
+         missed, but a limit lasts only {days}: {advice}",
+        courier.every_days,
+        2 * u32::from(courier.every_days) + back,
+    )))
 }
 
 /// Checks that an account's permitted number of offline payments or days offline is within

@@ -64,6 +64,9 @@ pub struct PaymentFilter {
     is_out: Option<bool>,
     #[serde(skip)]
     only_refunds: bool,
+    /// Leaves out offline payments.
+    #[serde(skip)]
+    only_transfers: bool,
     /// Leaves out other banks' payments until they are credited.
     #[serde(skip)]
     only_credited: bool,
@@ -73,6 +76,12 @@ impl PaymentFilter {
     /// Selects one page of refunds, which may be short or empty although more follow.
     pub(crate) fn refunds(after: Option<u64>, limit: usize) -> Self {
         Self { after, limit: Some(limit), only_refunds: true, ..Self::default() }
+    }
+
+    /// Selects the newest online payments since the time `from`.
+    pub(crate) fn transfers(from: u64, limit: usize) -> Self {
+        let (from, limit) = (Some(from), Some(limit));
+        Self { from, limit, only_transfers: true, only_credited: true, ..Self::default() }
     }
 
     /// Selects one page of outgoing or incoming payments since the time `from`.

@@ -4,11 +4,12 @@ use hundi_gateway_service::command::change;
 use hundi_gateway_service::current_customer::AccessLevel::Authenticated;
 use hundi_gateway_service::current_customer::{Call, Command};
 use hundi_gateway_service::error::Problem;
-use hundi_gateway_service::validate;
+use hundi_gateway_service::{Service, validate};
 use hundi_gateway_storage::db::complaints;
 use hundi_gateway_storage::db::complaints::Call as Complaint;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::dto::complaints::StaffNote;
+use hundi_journal::account::CustomerId;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -43,22 +44,42 @@ struct ProblemReport {
     answer_by: Option<String>,
 }
 
-/// Files a customer's complaint about a payment. The payment need not exist: the problem may be
-/// that it never reached the bank.
 async fn report(
     Call { app, by: me, at: payment, .. }: Call,
     body: ReportProblem,
 ) -> Result<ProblemReport, Problem> {
+    let text = compose(&payment, &body.text)?;
+    app.cache.check_update_rate(&me.key)?;
+    let account = me.account(body.account.as_deref())?.0;
+    let Complaint { id, said, answer_by, answer, .. } = file(&app, account, text).await?;
+    Ok(ProblemReport {
+        id,
+        status: answer.map_or("open", |_| "answered"),
+        created_at: said.at,
+        answer_by,
+    })
+}
+
+/// Returns the text of a complaint about a payment. The payment need not exist: the problem may be
+/// that it never reached the bank.
+pub(crate) fn compose(payment: &str, text: &str) -> Result<String, Problem> {
     if !matches!(payment.len(), 32 | 64) || !payment.bytes().all(|it| it.is_ascii_hexdigit()) {
         return Err(Problem::not_found("this is not a payment ID: copy it from the receipt"));
     }
-    let text = validate::lines(&body.text, "this text")?;
+    let text = validate::lines(text, "this text")?;
     if text.is_empty() {
         return Err(Problem::input("the text is empty: describe the problem"));
     }
-    app.cache.check_update_rate(&me.key)?;
-    let (account, now) = (me.account(body.account.as_deref())?.0, app.clock.now());
-    let text = format!("{text}\n\nPayment {payment}");
+    Ok(format!("{text}\n\nPayment {payment}"))
+}
+
+/// Files a complaint, once for each text.
+pub(crate) async fn file(
+    app: &Service,
+    account: CustomerId,
+    text: String,
+) -> Result<Complaint, Problem> {
+    let now = app.clock.now();
     let id = blake3::Hasher::new().update(&account.0).update(text.as_bytes()).finalize();
     let new = Complaint {
         id: id.to_hex()[..32].to_owned(),
@@ -79,14 +100,8 @@ async fn report(
             found => Ok(found.cloned()),
         }
     });
-    let Complaint { id, said, answer_by, answer, .. } = stored.await?.ok_or_else(|| {
+    stored.await?.ok_or_else(|| {
         Problem::conflict(format!("you have {OPEN_MAX} unanswered reports: call your bank"))
             .with_code(ErrorCode::ManyReports)
-    })?;
-    Ok(ProblemReport {
-        id,
-        status: answer.map_or("open", |_| "answered"),
-        created_at: said.at,
-        answer_by,
     })
 }

@@ -67,6 +67,8 @@ struct Batch {
     /// Devices that have made contact, in person or through a courier. They are renewed after the
     /// batch, so that a new grant does not reserve the money for their late payments.
     present: Vec<PublicKey>,
+    /// Mail, which is answered after the batch, so that its news includes these payments.
+    dispatches: Vec<(LinkId, Vec<u8>)>,
 }
 
 type Entries = BTreeMap<Key, Vec<u8>>;
@@ -76,8 +78,8 @@ type Uploading = BTreeMap<LinkId, PublicKey>;
 
 impl Batch {
     fn new(network: &NetworkId) -> Self {
-        let (keys, entries, skipped, present) = Default::default();
-        Self { submission: Submission::new(network), keys, entries, skipped, present }
+        let (keys, entries, skipped, present, dispatches) = Default::default();
+        Self { submission: Submission::new(network), keys, entries, skipped, present, dispatches }
     }
 }
 
@@ -150,9 +152,15 @@ impl Intake {
         delays: &BTreeMap<Key, Duration>,
         retries: &mut Retries,
     ) -> Result<(), AskBankError> {
-        let present = mem::take(&mut batch.present);
+        let (present, dispatches) =
+            (mem::take(&mut batch.present), mem::take(&mut batch.dispatches));
         let (early, now) = (self.submit(batch).await?, Instant::now());
         present.into_iter().for_each(|device| self.monitor.renewals.on_contact(device));
+        for (link, bytes) in dispatches {
+            if !self.monitor.mail.on_dispatch(link, bytes) {
+                self.monitor.limits.count("mail_queue");
+            }
+        }
         for key in early {
             if !retries.schedule(key, delays.get(&key).copied(), now) {
                 self.monitor.limits.count("early_receipts");
@@ -246,6 +254,7 @@ impl Intake {
                 Ok(Item::Grant(enrolment)) => return batch.present.push(enrolment.author.key),
                 _ => Some(bytes),
             },
+            Event::Dispatch { link, bytes } => return batch.dispatches.push((link, bytes)),
             // `BankFault` means that a received record conflicts with another signed by the same
             // bank. Pass it on: if the signer is our bank, its journal may be stale and it must
             // stop.

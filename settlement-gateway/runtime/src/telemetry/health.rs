@@ -5,6 +5,7 @@
 //! while a double spend holds up its settlement.
 
 use super::host::HostStats;
+use super::mail_signals::MailSignals;
 use super::metrics::{Metrics, Readings};
 use super::renewal_signals::RenewalSignals;
 use super::write_probe::{OPERATIONS_FILE, WriteHealth};
@@ -138,6 +139,7 @@ pub struct Monitor {
     pub limits: super::limits::LimitCounts,
     /// Devices whose offline spending allowance the background renewal job should check.
     pub renewals: RenewalSignals,
+    pub mail: MailSignals,
     pub account_numbers: hundi_gateway_types::base::account_number::AccountNumberIndex,
     /// Signals new journal events to the task that notifies event feed subscribers.
     pub new_events: Notify,
@@ -157,6 +159,7 @@ impl Monitor {
             writes: WriteHealth::default(),
             limits: super::limits::LimitCounts::default(),
             renewals: RenewalSignals::default(),
+            mail: MailSignals::default(),
             account_numbers: hundi_gateway_types::base::account_number::AccountNumberIndex::default(
             ),
             new_events: Notify::new(),
@@ -243,6 +246,7 @@ impl Monitor {
         state.tally.follow(events, bank);
         state.update_from(bank, &self.clock);
         self.renewals.apply_events(events);
+        self.mail.apply_events(events);
         self.account_numbers.apply_events(events);
         if !events.is_empty() {
             self.new_events.notify_one();

@@ -9,7 +9,7 @@ use hundi_ledger::money::Amount;
 use hundi_ledger::record::entry::Kind;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
-use tokio::sync::Notify;
+use tokio::sync::{Notify, oneshot};
 
 /// A device's request for an offline spending allowance: whether it names an amount (otherwise it
 /// is a routine renewal), its sequence number in the device's log, and the amount. Of two requests,
@@ -35,6 +35,8 @@ pub struct PendingSignals {
     pub requests: BTreeMap<PublicKey, RenewalRequest>,
     /// Devices that have connected, or that a courier has asked for.
     pub connected: BTreeSet<PublicKey>,
+    /// Dropped once all these devices have been checked.
+    pub waiters: Vec<oneshot::Sender<()>>,
 }
 
 impl RenewalSignals {
@@ -74,6 +76,13 @@ impl RenewalSignals {
     /// or that a courier has asked for.
     pub fn on_contact(&self, author: PublicKey) {
         self.update(|pending| _ = pending.connected.insert(author));
+    }
+
+    /// Waits until the job has checked every device that is queued now.
+    pub async fn drained(&self) {
+        let (waiter, dropped) = oneshot::channel();
+        self.update(|pending| pending.waiters.push(waiter));
+        _ = dropped.await;
     }
 
     /// Queues a renewal check for a device whose offline spending limit settings changed.

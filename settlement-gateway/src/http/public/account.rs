@@ -21,8 +21,9 @@ use hundi_gateway_payments::accounts::debts;
 use hundi_gateway_payments::accounts::trial_balance::available_balance;
 use hundi_gateway_payments::dto::debts::LateTotals;
 use hundi_gateway_payments::dto::payments::Payments;
-use hundi_gateway_payments::offline::grants::freeze_lost;
-use hundi_gateway_payments::offline::{covers, integrity, limits, recalls, supervised};
+use hundi_gateway_payments::offline::{
+    covers, integrity, limits, lost_devices, recalls, supervised,
+};
 use hundi_gateway_payments::payments::activity::{Movement, MovementSnapshot, list_movements};
 use hundi_gateway_payments::payments::contacts::CONTACTS_MAX;
 use hundi_gateway_payments::payments::{list, payment_codes, phone_sales, requests};
@@ -30,10 +31,10 @@ use hundi_gateway_payments::risk;
 use hundi_gateway_payments::view::cleared;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::input::{Body, query};
-use hundi_gateway_service::posting::{kill_switches, post, toggles};
+use hundi_gateway_service::posting::{kill_switches, toggles};
 use hundi_gateway_service::{parse, validate};
 use hundi_gateway_storage::db::kill_switches::Switch;
-use hundi_gateway_storage::db::recovery_codes::{cooling_off, cooling_off_of};
+use hundi_gateway_storage::db::recovery_codes::cooling_off;
 use hundi_gateway_storage::db::{Database, customer_details, invitations, villages};
 use hundi_gateway_storage::journal::{AccountRow, StoreError};
 use hundi_gateway_types::base::error_code::ErrorCode;
@@ -357,30 +358,7 @@ pub(super) async fn report_lost(
     let (author, customer) = authenticate_device(&public, &signed_query).await?;
     let about = signed_query.about.as_deref().unwrap_or_default();
     let lost: AuthorId = parse(about, "author")?;
-    // Whoever has stolen a recovery code must not block the owner's other phones.
-    let until = public.app.with_db_at(move |db, now| cooling_off_of(db, &author.key, now)).await?;
-    if let Some(until) = until {
-        return Err(post::cooling_off(&public.app, until));
-    }
-    let lookup = public.app.bank.ask(move |bank| {
-        let enrolled = |author: AuthorId| {
-            let stored =
-                bank.authors().get(&author.key).filter(|stored| stored.customer == customer)?;
-            stored.grants.get(&Serial::ENROLMENT).map(|enrolment| enrolment.grant.epoch)
-        };
-        (enrolled(lost), enrolled(author))
-    });
-    match lookup.await? {
-        (Some(before), Some(now)) if lost != author && before <= now => {}
-        // A phone may not block one that was enrolled later. Otherwise a thief could use a stolen
-        // phone to block its replacement.
-        (Some(_), _) if lost != author => {
-            let detail = "an older phone cannot report a newer one as lost: report it at the bank";
-            return Err(Problem::new(StatusCode::FORBIDDEN, detail));
-        }
-        _ => return Err(Problem::input("you can only report another phone on your account")),
-    }
-    freeze_lost(&public.app, lost.key, None).await?;
+    lost_devices::report(&public.app, (author, customer), lost).await?;
     account_response(&public, author, customer).await
 }
 

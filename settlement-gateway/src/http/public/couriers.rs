@@ -6,16 +6,20 @@ use super::PublicState;
 use super::account::authenticate_upload;
 use axum::body::Bytes;
 use axum::extract::{FromRequest, Request, State};
-use hundi_gateway_service::blocking;
+use hundi_gateway_payments::mail::answer_all;
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::{Service, blocking};
+use hundi_ledger::id::Serial;
+use hundi_ledger::mail::{self, Envelope};
+use hundi_ledger::replica::Shelf;
+use hundi_ledger::sign::Verifier;
 use hundi_node::container;
-use hundi_node::daemon::{Daemon, Stopped};
 use hundi_node::engine::limits::{PARCEL_BYTES_MAX, PUBLISH_ITEMS_MAX};
 use hundi_node::engine::parcel::ParcelSubjects;
-use hundi_node::engine::{Control, ask};
+use hundi_node::engine::{Control, Engine, ask};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 /// Request body limit, in bytes: the largest batch of offline payments, plus 25% for framing.
 pub(super) const BYTES_MAX: usize = PARCEL_BYTES_MAX + PARCEL_BYTES_MAX / 4;
@@ -23,14 +27,14 @@ pub(super) const BYTES_MAX: usize = PARCEL_BYTES_MAX + PARCEL_BYTES_MAX / 4;
 pub(super) const CONCURRENT_UPLOADS_MAX: usize = 16;
 /// Maximum number of signed messages per upload, given that each is at least 100 bytes long.
 const ITEMS_MAX: usize = PARCEL_BYTES_MAX / 100;
-/// How many times, and at what interval, an upload checks for its payments' settlement results
-/// before responding. Results that come later are returned with a later upload.
-const VERDICT_POLLS: (usize, Duration) = (50, Duration::from_millis(100));
-/// Extra wait before responding, so that the response includes renewed offline spending limits. The
-/// bank issues those shortly after the settlement results.
-const RENEWAL_DELAY: Duration = Duration::from_millis(400);
-/// How often that wait is repeated while a device in the parcel has no limit. Some never get one.
-const RENEWAL_POLLS: usize = 5;
+/// Interval at which an upload checks whether the mesh node has what it waits for.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// The longest wait for outcomes, and for renewals. What comes later goes with the next trip.
+const WAIT_MAX: Duration = Duration::from_secs(5);
+/// How much longer each item lets the bank take.
+const WAIT_PER_ITEM: Duration = Duration::from_millis(2);
+/// The longest wait for the first limit of a device that has none. Some never get one.
+const FIRST_LIMIT_WAIT_MAX: Duration = Duration::from_secs(2);
 
 pub(super) async fn submit_parcel(
     State(public): PublicState,
@@ -50,43 +54,76 @@ pub(super) async fn submit_parcel(
     if items.len() > ITEMS_MAX {
         return Err(Problem::too_large("this parcel is too large: collect a new one from the box"));
     }
-    let daemon = &public.app.daemon;
-    let stopping = |_| Problem::unavailable("the gateway is stopping: try again in a minute");
-    // Publish the uploaded payments to the peer-to-peer network, which delivers each to the payer's
-    // bank, whether that is this bank or another.
-    for items in items.chunks(PUBLISH_ITEMS_MAX) {
-        daemon.command(ask::Publish { items: items.to_vec() }).await.map_err(stopping)?;
-    }
-    let trust = daemon.ask(|engine, _| engine.replica().trust().clone()).await.map_err(stopping)?;
-    let subjects = blocking(move || ParcelSubjects::read(&trust, &items)).await?;
-    daemon
-        .control(Control::ParcelReceived { authors: subjects.authors() })
-        .await
-        .map_err(stopping)?;
-    let now = u32::try_from(public.app.clock.now()).unwrap_or(u32::MAX);
-    let answers = wait_for_verdicts(daemon, Arc::new(subjects), now).await.map_err(stopping)?;
+    let answers = answer(&public.app, items).await?;
     container::encode(answers.iter().map(Vec::as_slice)).map_err(Problem::internal)
 }
 
-async fn wait_for_verdicts(
-    daemon: &Daemon,
-    subjects: Arc<ParcelSubjects>,
-    now: u32,
-) -> Result<Vec<Vec<u8>>, Stopped> {
-    for _ in 0..VERDICT_POLLS.0 {
-        let subjects = Arc::clone(&subjects);
-        if daemon.ask(move |engine, shelf| engine.has_answers(&subjects, shelf)).await? {
-            break;
-        }
-        sleep(VERDICT_POLLS.1).await;
+/// Settles a parcel's payments, renews its people's limits, and answers their mail.
+async fn answer(app: &Service, items: Vec<Vec<u8>>) -> Result<Vec<Vec<u8>>, Problem> {
+    let wait = WAIT_MAX + WAIT_PER_ITEM * items.len() as u32;
+    let (dispatches, items): (Vec<_>, Vec<_>) = items.into_iter().partition(|it| mail::is_mail(it));
+    // The peer-to-peer network delivers each payment to the payer's bank, whether that is this bank
+    // or another.
+    for items in items.chunks(PUBLISH_ITEMS_MAX) {
+        app.daemon.command(ask::Publish { items: items.to_vec() }).await?;
     }
-    for _ in 0..RENEWAL_POLLS {
-        sleep(RENEWAL_DELAY).await;
-        let subjects = Arc::clone(&subjects);
-        if daemon.ask(move |engine, shelf| engine.limits_missing(&subjects, now, shelf)).await? == 0
-        {
-            break;
+    let (trust, network) =
+        (app.daemon.ask(|it, _| it.replica().trust().clone()).await?, app.network);
+    let (subjects, pages) = blocking(move || {
+        let mut verifier = Verifier::default();
+        let verified = dispatches.iter().filter_map(|bytes| {
+            let page = mail::decode(&network, bytes).ok().filter(|it| !it.header.is_notice())?;
+            Some(Envelope::clone(&*mail::verify(page, &trust, &mut verifier).ok()?))
+        });
+        let pages = Vec::from_iter(verified);
+        (Arc::new(ParcelSubjects::read(&trust, &items)), pages)
+    })
+    .await?;
+    let authors = subjects.authors();
+    app.daemon.control(Control::ParcelReceived { authors: authors.clone() }).await?;
+    let about = Arc::clone(&subjects);
+    wait_until(app, wait, move |engine, shelf| engine.has_answers(&about, shelf)).await?;
+    let notices = answer_all(app, pages).await;
+
+    let now = u32::try_from(app.clock.now()).unwrap_or(u32::MAX);
+    let about = Arc::clone(&subjects);
+    let has_limits =
+        move |it: &Engine, shelf: &dyn Shelf| it.limits_missing(&about, now, shelf) == 0;
+    wait_until(app, FIRST_LIMIT_WAIT_MAX, has_limits).await?;
+    _ = timeout(wait, app.monitor.renewals.drained()).await;
+    let issued = app.bank.ask(move |bank| {
+        let newest = authors.into_iter().filter(|it| it.bank == bank.number()).filter_map(|id| {
+            let (serial, newest) = bank.authors().get(&id.key)?.grants.last_key_value()?;
+            (*serial != Serial::ENROLMENT && newest.grant.expiry > now).then_some((id, *serial))
+        });
+        Vec::from_iter(newest)
+    });
+    let issued = issued.await?;
+    let has_grants = move |engine: &Engine, shelf: &dyn Shelf| {
+        let has = |(id, serial): &(_, _)| engine.author(id, shelf)?.grant(*serial).map(drop);
+        issued.iter().all(|it| has(it).is_some())
+    };
+    wait_until(app, WAIT_MAX, has_grants).await?;
+    let mut answers = app.daemon.ask(move |engine, shelf| engine.answers(&subjects, shelf)).await?;
+    answers.extend(notices.into_iter().flatten());
+    Ok(answers)
+}
+
+/// Waits until `is_done` holds for the mesh node, or `longest` has passed.
+async fn wait_until(
+    app: &Service,
+    longest: Duration,
+    is_done: impl Fn(&Engine, &dyn Shelf) -> bool + Send + Sync + 'static,
+) -> Result<(), Problem> {
+    let is_done = Arc::new(is_done);
+    let poll = async {
+        loop {
+            let is_done = Arc::clone(&is_done);
+            if app.daemon.ask(move |engine, shelf| is_done(engine, shelf)).await? {
+                return Ok(());
+            }
+            sleep(POLL_INTERVAL).await;
         }
-    }
-    daemon.ask(move |engine, shelf| engine.answers(&subjects, shelf)).await
+    };
+    timeout(longest, poll).await.unwrap_or(Ok(()))
 }

@@ -6,7 +6,7 @@ use super::collections::Collection;
 use crate::journal::StoreError;
 use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
 use hundi_journal::account::CustomerId;
-use hundi_journal::renewal::OfflineAllowance;
+use hundi_journal::renewal::{Courier, OfflineAllowance};
 use hundi_node_runtime::village::VillageName;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -20,7 +20,7 @@ const RESIDENTS: Collection<String> = Collection::of("village resident");
 /// unsettled offline payments and days for which an offline spending limit is valid.
 pub(crate) fn default_settings() -> Village {
     let OfflineAllowance { payments, days } = OfflineAllowance::default();
-    Village { near: None, payments, days }
+    Village { near: None, payments, days, courier_days: Some(0), returns_next_day: false }
 }
 
 /// An account's box and offline allowance, as stored.
@@ -34,10 +34,35 @@ pub struct Village {
     pub payments: u8,
     /// The number of days for which a phone may pay offline before the bank must renew its limit.
     pub days: u8,
+    /// Days between the courier's trips, or zero if none is planned. Rows of 0.2.0 lack it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub courier_days: Option<u8>,
+    /// Whether the courier brings the bank's answers within a day.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub returns_next_day: bool,
+}
+
+impl Village {
+    pub fn courier(&self) -> Option<Courier> {
+        let every_days = self.courier_days.filter(|it| *it > 0)?;
+        Some(Courier { every_days, returns_next_day: self.returns_next_day })
+    }
+
+    /// Gives a row of 0.2.0 the weekly courier, unless staff have chosen too few days for one.
+    fn with_courier(self) -> Self {
+        const EARLIER_DEFAULT_DAYS: u8 = 10;
+        if self.courier_days.is_some() {
+            return self;
+        }
+        let weekly = Courier::WEEKLY;
+        let days = if self.days == EARLIER_DEFAULT_DAYS { weekly.days() } else { self.days };
+        let courier_days = Some(if days > weekly.lead_days() { weekly.every_days } else { 0 });
+        Self { days, courier_days, ..self }
+    }
 }
 
 pub fn for_account(db: &dyn Database, account: &CustomerId) -> Result<Village, StoreError> {
-    Ok(VILLAGES.get(db, &account.0)?.unwrap_or_else(default_settings))
+    Ok(VILLAGES.get(db, &account.0)?.map_or_else(default_settings, Village::with_courier))
 }
 
 /// Returns the names of all village hubs (boxes) that are assigned to an account.
@@ -53,7 +78,9 @@ pub fn set(
     village: &Village,
 ) -> Result<Village, StoreError> {
     let current = VILLAGES.add(db, &account.0, Some(account.0), village.clone())?;
-    Ok(VILLAGES.swap(db, &account.0, &current, village)?.unwrap_or_else(default_settings))
+    Ok(VILLAGES
+        .swap(db, &account.0, &current, village)?
+        .map_or_else(default_settings, Village::with_courier))
 }
 
 /// Returns the name of an account's village.

@@ -22,6 +22,12 @@ pub struct Village {
     /// The village's name. Absent if the account has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub village: Option<String>,
+    /// Days between the courier's trips. Absent if no courier is planned.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub courier_days: Option<u8>,
+    /// Whether the courier brings the bank's answers within a day. Absent if false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub returns_next_day: bool,
 }
 
 /// A request to set an account's village, its box and its offline allowance.
@@ -40,8 +46,17 @@ pub struct SetVillage {
     /// with a village or a box, and otherwise 10.
     pub payments: Option<u8>,
     /// The number of days for which a phone may pay offline before the bank must renew its limit,
-    /// from 3 to 30. The default is 10 with a village or a box, and otherwise 3.
+    /// from 3 to 30. The default follows the courier: 30 with a weekly one, and 3 without a village or
+    /// a box.
     pub days: Option<u8>,
+    /// Days between the courier's trips; 0 if none is planned. The default with a village or a box
+    /// is 7, unless `days` is 21 or less. Phones ask for new limits early enough to survive one
+    /// missed trip, and an interval that `days` cannot outlast is refused.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub courier_days: Option<u8>,
+    /// Whether the courier brings the bank's answers within a day, and not only at the next visit.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub returns_next_day: bool,
 }
 
 /// A page of villages, by name.

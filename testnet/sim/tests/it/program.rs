@@ -23,3 +23,13 @@ fn exit_status_tells_success_violation_and_usage_error_apart() {
     assert_eq!((status, report["failed"].as_u64()), (Some(1), Some(1)));
     assert_eq!(sim(&["--nodes", "1"]).0, Some(2));
 }
+
+#[test]
+#[ignore = "long: twelve weeks in four villages"]
+fn villages_that_are_never_online_keep_paying_through_cheats_and_restores() {
+    let (status, report) = sim(&["--village", "12", "--seed", "100", "--runs", "4"]);
+    assert_eq!((status, report["failed"].as_u64()), (Some(0), Some(0)), "{report}");
+    for counter in ["phone_hours", "guaranteed_sales", "claims_paid", "rebuilt"] {
+        assert!(report["counters"][counter].as_u64() > Some(0), "{counter}: {report}");
+    }
+}

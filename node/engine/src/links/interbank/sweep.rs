@@ -43,7 +43,7 @@ impl Sweep {
 impl Links {
     /// Returns when [`Links::interbank_tick`] has work, or `None` if this node does not route.
     pub(crate) fn interbank_due_ms(&self, now_ms: u64, replica: &Replica) -> Option<u64> {
-        if self.gateway.is_none() || !self.supports_interbank(replica) {
+        if self.gateway_bank().is_none() || !self.supports_interbank(replica) {
             return None;
         }
         let sweep = &self.interbank.sweep;

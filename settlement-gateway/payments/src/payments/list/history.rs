@@ -46,7 +46,8 @@ pub(super) async fn read(
     wanted: PaymentFilter,
     limit: usize,
 ) -> Result<(Vec<Item>, Option<u64>), Problem> {
-    let PaymentFilter { amount_minor, is_out, only_refunds, only_credited, .. } = wanted;
+    let PaymentFilter { amount_minor, is_out, only_refunds, only_credited, only_transfers, .. } =
+        wanted;
     let (from, to) = (wanted.from.unwrap_or(0), wanted.to.unwrap_or(u64::MAX));
     let before = wanted.after.unwrap_or(u64::MAX);
     let snapshot = move |bank: &Bank| {
@@ -87,6 +88,7 @@ pub(super) async fn read(
                 && it.at <= to
                 && amount_minor.is_none_or(|minor| it.source.amount_minor() == minor)
                 && is_out.is_none_or(|is_out| it.is_out == is_out)
+                && (!only_transfers || matches!(it.source, Source::Transfer(_)))
                 && (!only_refunds || history.is_refund(&it.source))
         };
         let (mut found, mut next) = (Vec::new(), None);

@@ -1,0 +1,149 @@
+//! What dispatches and notices hold.
+
+use crate::codec;
+use crate::cover::ClaimError;
+use crate::id::{AuthorId, BankNumber, Hash, RequestId, TransferId};
+use crate::money::Amount;
+use crate::record::checkpoint::Outcome;
+use alloc::string::String;
+use alloc::vec::Vec;
+use borsh::{BorshDeserialize, BorshSerialize};
+
+/// The most requests on one page. The bank ignores further ones.
+pub const REQUESTS_PER_PAGE_MAX: usize = 64;
+
+/// One page of a device's requests.
+#[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub struct Dispatch {
+    /// The signed cover that the device holds, or nothing. The bank honours it after a restore.
+    pub cover: Vec<u8>,
+    /// The requests that the bank has not answered.
+    pub requests: Vec<Request>,
+}
+
+/// Something that a device asks of its bank. Repeating it changes nothing.
+#[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub enum Request {
+    /// Pay this sale under the device's cover.
+    Claim {
+        /// The payment, as an encoded item.
+        entry: Vec<u8>,
+        /// The device's receipt, as an encoded item.
+        receipt: Vec<u8>,
+    },
+    /// Process this payment, which relays no longer carry, and tell its outcome.
+    Resubmit {
+        /// The payment, as an encoded item.
+        entry: Vec<u8>,
+        /// Its payee's receipt as an encoded item, or nothing.
+        receipt: Vec<u8>,
+    },
+    /// File a complaint.
+    Complaint {
+        /// The ID of the payment that it is about.
+        payment: String,
+        /// The customer's description.
+        text: String,
+    },
+    /// Freeze another device of the account.
+    Lost(AuthorId),
+}
+
+impl Request {
+    /// The ID under which the bank answers it.
+    pub fn id(&self) -> Hash {
+        Hash(blake3::derive_key("hundi v1 mail request", &codec::encode(self)))
+    }
+}
+
+/// The bank's answer to a [`Request`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub enum Answer {
+    /// The claim is paid, the complaint filed or the device frozen.
+    Done,
+    /// The device should repeat the request.
+    Later,
+    /// The bank will not do it.
+    Refused,
+    /// The bank pays nothing for the claim.
+    Unclaimable(ClaimError),
+    /// The outcome of the resubmitted payment.
+    Decided(Outcome),
+}
+
+impl From<Result<(), ClaimError>> for Answer {
+    fn from(claim: Result<(), ClaimError>) -> Self {
+        match claim {
+            Ok(()) => Self::Done,
+            Err(ClaimError::Later) => Self::Later,
+            Err(error) => Self::Unclaimable(error),
+        }
+    }
+}
+
+/// The bank's answer to one page of a dispatch.
+#[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub struct Notice {
+    /// When the bank wrote it, in Unix seconds.
+    pub time: u32,
+    /// When the bank was last restored from a backup, in Unix seconds, or zero.
+    pub restored_at: u32,
+    /// The device's signed cover, which includes the answered claims, or nothing.
+    pub cover: Vec<u8>,
+    /// The answers, by [request](Request::id).
+    pub answers: Vec<(Hash, Answer)>,
+    /// Only on page 0, and not for a frozen device or a delegate's key.
+    pub news: Option<News>,
+}
+
+/// The state of a device's account.
+#[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub struct News {
+    /// The longest that the answer to a request may take by courier, in days. Zero if no courier
+    /// is planned.
+    pub lead_days: u8,
+    /// The account's balance and this device's reserves, less the account's debts.
+    pub funds: Amount,
+    /// The sequence number of the device's first entry that `funds` does not reflect.
+    pub undecided_from: u32,
+    /// The banks whose customers' payments the device should decline.
+    pub suspended_banks: Vec<BankNumber>,
+    /// The account's other devices that are not frozen.
+    pub devices: Vec<OtherDevice>,
+    /// The time after which `lines` is complete, in Unix seconds.
+    pub lines_after: u32,
+    /// The account's newest online payments, newest first.
+    pub lines: Vec<Line>,
+}
+
+/// Another device of the account.
+#[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub struct OtherDevice {
+    /// Its identity.
+    pub author: AuthorId,
+    /// When it joined, in Unix seconds, or zero if that is unknown.
+    pub joined: u32,
+}
+
+/// A payment from or to the account that no device has signed, such as a wage.
+#[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub struct Line {
+    /// The payment's ID.
+    pub id: TransferId,
+    /// When it was booked, in Unix seconds.
+    pub at: u32,
+    /// Whether the account paid.
+    pub is_outgoing: bool,
+    /// For a refund, the payment that it returns.
+    pub refund_of: Option<TransferId>,
+    /// The payment request that it pays, if any.
+    pub request: Option<RequestId>,
+    /// The other party's device, if one took part.
+    pub other: Option<AuthorId>,
+    /// The amount.
+    pub amount: Amount,
+    /// The other party's name, or nothing.
+    pub name: String,
+    /// The start of the memo, or nothing.
+    pub memo: String,
+}

@@ -1,0 +1,76 @@
+//! Answers the mail that arrives on links, and sends connected devices their news as it changes.
+
+use futures::{StreamExt, stream};
+use hundi_gateway_payments::mail::{announce, answer_all};
+use hundi_gateway_runtime::telemetry::mail_signals::Changes;
+use hundi_gateway_service::Service;
+use hundi_gateway_service::error::Problem;
+use hundi_ledger::id::AuthorId;
+use hundi_ledger::mail::{self, Envelope};
+use hundi_node::engine::Control;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The most pages whose notices are sent together.
+const BATCH_PAGES_MAX: usize = 64;
+/// Pause between rounds of news, so that a busy account's phones get one notice for many payments.
+const NEWS_PAUSE: Duration = Duration::from_secs(1);
+const RENEWAL_WAIT_MAX: Duration = Duration::from_secs(5);
+const CONCURRENT_NOTICES_MAX: usize = 4;
+
+pub(crate) async fn run(app: Arc<Service>) {
+    let signals = &app.monitor.mail;
+    let answers = async {
+        loop {
+            let batch = signals.take_dispatches(BATCH_PAGES_MAX);
+            if batch.is_empty() {
+                signals.dispatched.notified().await;
+                continue;
+            }
+            // A courier that has its notices may leave, so it gets the new limits first.
+            _ = tokio::time::timeout(RENEWAL_WAIT_MAX, app.monitor.renewals.drained()).await;
+            let decoded = batch.into_iter().filter_map(|(link, bytes)| {
+                Some((link, Envelope::clone(&*mail::decode(&app.network, &bytes).ok()?)))
+            });
+            let (links, pages): (Vec<_>, _) = decoded.unzip();
+            for (link, notice) in links.into_iter().zip(answer_all(&app, pages).await) {
+                if let Some(bytes) = notice {
+                    _ = app.daemon.control(Control::Notice { link: Some(link), bytes }).await;
+                }
+            }
+        }
+    };
+    let news = async {
+        loop {
+            signals.changed.notified().await;
+            if let Err(problem) = send_news(&app, signals.take_changes()).await {
+                tracing::debug!(?problem, "connected devices get their news within a day");
+            }
+            tokio::time::sleep(NEWS_PAUSE).await;
+        }
+    };
+    tokio::join!(answers, news);
+}
+
+async fn send_news(
+    app: &Service,
+    Changes { accounts, mut devices }: Changes,
+) -> Result<(), Problem> {
+    let devices = app.bank.ask(move |bank| {
+        let owners = accounts.iter().filter_map(|it| bank.customers().get(it));
+        devices.extend(owners.flat_map(|it| &it.authors));
+        Vec::from_iter(devices.into_iter().map(|key| AuthorId { bank: bank.number(), key }))
+    });
+    let mut devices = devices.await?;
+    let connected = app.daemon.ask(move |engine, _| {
+        devices.retain(|it| engine.takes_notices(*it));
+        devices
+    });
+    let send = |device| async move {
+        if let Some(bytes) = announce(app, device).await {
+            _ = app.daemon.control(Control::Notice { link: None, bytes }).await;
+        }
+    };
+    stream::iter(connected.await?).for_each_concurrent(CONCURRENT_NOTICES_MAX, send).await;
+    Ok(())
+}
