@@ -7,11 +7,14 @@
 //! network in the `registry`. `tls` exposes one beyond loopback. Banks are `members` that call
 //! each other through the `relay` and settle by `transfers`, which a seeded `week` tests. Phones
 //! live in their banks' `villages`, and reach them through `uplinks`. Their `customers` use the
-//! banks' customer API.
+//! banks' customer API. A `courier` serves a village that is offline, and `disasters` strike phones
+//! and banks.
 
 mod action;
 mod client;
+mod courier;
 mod customers;
+mod disasters;
 mod members;
 mod nodes;
 mod payments;

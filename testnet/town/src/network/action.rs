@@ -4,15 +4,14 @@
 use super::nodes::Network;
 use super::topology::{Kind, Node, Topology};
 use super::{
-    conflict, customers, in_parallel, invalid, members, payments, setup, status, transfers,
-    villages,
+    conflict, customers, disasters, in_parallel, invalid, members, payments, setup, status,
+    transfers, villages,
 };
 use crate::town::expect::wait_until;
 use crate::town::process::{interrupt, pause};
-use crate::town::responses::{Balance, Intake, Status};
-use anyhow::{Context, Result, ensure};
+use crate::town::responses::Balance;
+use anyhow::{Context, Result};
 use clap::Subcommand;
-use hundi_api::mesh::Peers;
 use hundi_node::money;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -25,9 +24,7 @@ const LOG_LINES: usize = 20;
 /// The furthest that a gateway advances its clock in one request.
 const ADVANCE_DAYS_MAX: u32 = 400;
 /// How long to wait for records that may never come, such as the new limit of a frozen phone.
-const PATIENCE: Duration = Duration::from_secs(5);
-/// The fewest polls in that time for a courier, so that it waits longer for slow nodes.
-const QUIET_POLLS_MIN: u32 = 50;
+pub(super) const PATIENCE: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Subcommand, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase", deny_unknown_fields)]
@@ -125,7 +122,25 @@ pub(super) enum Action {
         #[arg(long)]
         village: Option<String>,
     },
-    /// Send a phone to its bank and back with its village's payments.
+    /// Lose a phone: its owner enrols a new one, which reports the loss.
+    Lose {
+        /// The phone. It stops, and `start` puts it in a thief's hands.
+        phone: String,
+        /// The new phone's name [default: PHONE-new].
+        #[arg(long)]
+        name: Option<String>,
+    },
+    /// Back up a bank.
+    Backup {
+        /// The bank [default: the first].
+        bank: Option<String>,
+    },
+    /// Destroy a bank's data, and rebuild it from its last backup.
+    Restore {
+        /// The bank [default: the first].
+        bank: Option<String>,
+    },
+    /// Send a phone to its bank and back with its village's payments and mail.
     Courier {
         /// The phone that travels.
         phone: String,
@@ -239,7 +254,7 @@ impl Shared {
 
     /// Performs an action. Those without a result of their own return the status.
     pub(super) fn perform(&self, action: Action) -> Result<Value> {
-        if matches!(action, Action::Stop(_) | Action::Kill(_)) {
+        if matches!(action, Action::Stop(_) | Action::Kill(_) | Action::Lose { .. }) {
             // Remember the phones' payments. A failing phone can still be stopped.
             drop(payments::list(&mut self.lock()));
         }
@@ -281,6 +296,17 @@ impl Shared {
             })?,
             Action::Clone { phone, name, village } => {
                 self.change(|network| clone(network, &phone, name, village.as_deref()))?;
+            }
+            Action::Lose { phone, name } => self.lose(&phone, name)?,
+            Action::Backup { bank } => {
+                self.change(|it| {
+                    disasters::back_up(it, find_bank(&it.topology, bank.as_deref())?)
+                })?;
+            }
+            Action::Restore { bank } => {
+                self.change(|it| {
+                    disasters::rebuild(it, find_bank(&it.topology, bank.as_deref())?)
+                })?;
             }
             Action::Courier { phone } => self.send_courier(&phone)?,
             Action::Advance { by } => self.advance(&by)?,
@@ -362,77 +388,6 @@ impl Shared {
             |now: &Vec<u64>| now.iter().zip(&before).all(|(now, before)| now >= before);
         wait_until(limits, |now| is_renewed(now) || started.elapsed() > PATIENCE).map(drop)
     }
-
-    fn send_courier(&self, phone: &str) -> Result<()> {
-        let travel = |is_away| {
-            self.change(|network| {
-                let at = network.topology.find_phone(phone)?;
-                network.topology.nodes[at].travelling = is_away;
-                Ok(())
-            })
-        };
-        let is_overdue = {
-            let network = self.lock();
-            let at = network.topology.find_phone(phone)?;
-            network.client(network.topology.nodes[at].bank)?;
-            has_expired_limit_nearby(&network, at)?
-        };
-        let exchange = || self.exchange(phone, is_overdue);
-        exchange()?;
-        let visited = travel(true).and_then(|()| exchange());
-        travel(false).and(visited)?;
-        exchange()
-    }
-
-    /// Waits until a courier has synchronised with all its neighbours. Digests show neither late
-    /// payments nor pending renewals, so if the trip `is_overdue`, waits until no more records arrive.
-    fn exchange(&self, phone: &str, is_overdue: bool) -> Result<()> {
-        let (mut held, mut quiet_since, mut quiet_polls) = (None, Instant::now(), 0);
-        let look = || {
-            let network = self.lock();
-            let at = network.topology.find_phone(phone)?;
-            let (courier, neighbours) = (network.client(at)?, network.topology.neighbours(at));
-            let peers = courier.get::<Peers>("/v1/peers")?.peers;
-            let own: Status = courier.get("/v1/status")?;
-            let is_linked =
-                peers.iter().filter(|it| it.in_sync.is_some()).count() >= neighbours.len();
-            // Links to the village may still be closing when the courier has left for the bank.
-            let is_linked = is_linked
-                && (!network.topology.nodes[at].travelling
-                    || peers.iter().any(|it| it.address == "bank" && it.in_sync.is_some()));
-            let records = Some(blake3::hash(&courier.read("/v1/export/volumes")?));
-            if records != held || !is_linked {
-                (held, quiet_since, quiet_polls) = (records, Instant::now(), 0);
-            }
-            quiet_polls += 1;
-            let is_quiet = quiet_since.elapsed() > PATIENCE && quiet_polls > QUIET_POLLS_MIN;
-            let done = in_parallel(neighbours, |at| {
-                let peer = network.client(at)?;
-                Ok(match network.topology.nodes[at].kind {
-                    // A node drops an entry once it holds the bank's answer.
-                    Kind::Bank => {
-                        own.entries == 0
-                            && peer.get::<Intake>("/v1/status")?.checkpoint_due.is_none()
-                    }
-                    _ => peer.get::<Status>("/v1/status")?.digest == own.digest,
-                })
-            })?;
-            Ok(is_linked && (is_quiet || !is_overdue && !done.contains(&false)))
-        };
-        ensure!(
-            wait_until(look, |is_done| *is_done)?.1,
-            "{phone} cannot synchronise: read its log"
-        );
-        Ok(())
-    }
-}
-
-/// Returns whether the phone `at`, or one that it is linked to, has lost its offline limit.
-fn has_expired_limit_nearby(network: &Network, at: usize) -> Result<bool> {
-    let nearby = network.topology.neighbours(at).into_iter().chain([at]);
-    let payers = nearby.filter(|it| network.topology.nodes[*it].limit_minor > 0);
-    let granted = |it| Ok(network.client(it)?.get::<Balance>("/v1/balance")?.granted_minor);
-    Ok(in_parallel(payers, granted)?.contains(&0))
 }
 
 const ONE_AMOUNT: &str = r#"give either amount_minor, or an amount such as "12.50""#;

@@ -10,6 +10,7 @@ use crate::town::responses::Balance;
 use crate::town::world::give_cover;
 use anyhow::{Context, Result, ensure};
 use hundi_api::cover::CoverStatus;
+use hundi_api::mail::MailStatus;
 use hundi_ledger::codec::{List, Text};
 use hundi_ledger::id::{BankNumber, Hash};
 use hundi_ledger::record::VERSION;
@@ -66,16 +67,18 @@ pub(super) fn create(network: &mut Network, seed: &Seed) -> Result<()> {
     network.apply()
 }
 
-/// Adds a phone to a running network, enrolled and funded, with random keys.
+/// Adds a phone to a running network, enrolled, with random keys. Unless it has an account, it gets
+/// a funded one.
 pub(super) fn add_phone(network: &mut Network, phone: Node) -> Result<()> {
     network.check_space()?;
     network.client(phone.bank)?;
     let (at, genesis) = (network.topology.nodes.len(), std::fs::read(network.genesis_path())?);
+    let has_account = phone.account.is_some();
     network.topology.nodes.push(phone);
     let enrolled = remove_dir(&network.node_dir(at)).and_then(|()| {
         let genesis = genesis::Network::decode(&genesis)?;
         network.topology.nodes[at] = initialise(network, at, &genesis, &Seed::random()?)?;
-        enrol(network, at)
+        if has_account { give_limit(network, at) } else { enrol(network, at) }
     });
     enrolled.inspect_err(|_| network.topology.nodes.truncate(at))?;
     // It fetches its limit even if a partition cuts its village off.
@@ -141,7 +144,7 @@ fn initialise(
         let secrets = ["signing", "sealing"].map(|purpose| seed.derive(&node, purpose));
         node.author = Some(device::make_from(&home, genesis, bank, secrets)?.author.to_string());
     }
-    if node.kind == Kind::Phone {
+    if node.kind == Kind::Phone && node.account.is_none() {
         node.account = Some(Hash(seed.derive(&node, "account")).to_string()[..32].to_owned());
     }
     node.token = home.pin_api_token()?;
@@ -160,6 +163,12 @@ fn enrol(network: &Network, at: usize) -> Result<()> {
         let deposit = json!({ "amount_minor": node.opening_balance_minor });
         bank.post::<Value>(&format!("/v1/accounts/{account}/fund"), &deposit)?;
     }
+    give_limit(network, at)
+}
+
+fn give_limit(network: &Network, at: usize) -> Result<()> {
+    let (node, currency) = (&network.topology.nodes[at], &network.topology.currency);
+    let (bank, account) = (network.client(node.bank)?, &node.account);
     let sealing_key = device::keys(&Home::open(&network.node_dir(at))?)?.sealing.public();
     let limit = json!({
         "author": node.author, "sealing_key": sealing_key.to_string(), "account": account,
@@ -173,20 +182,20 @@ fn enrol(network: &Network, at: usize) -> Result<()> {
 fn await_limit(network: &Network, at: usize) -> Result<()> {
     let node = &network.topology.nodes[at];
     let (bank, phone) = (network.client(node.bank)?, network.client(at)?);
-    let account = node.account.as_deref().unwrap_or_default();
+    let device = format!("/v1/grants/{}", node.author.as_deref().unwrap_or_default());
+    let grants = bank.get::<Value>(&device)?["grants"].take();
     let granted =
-        bank.get::<crate::town::responses::Account>(&format!("/v1/accounts/{account}"))?;
-    let has_limit =
-        |it: &Balance| it.currency.is_some() && it.granted_minor >= granted.reserved_minor;
+        grants.as_array().into_iter().flatten().filter_map(|it| it["limit_minor"].as_u64());
+    let granted: u64 = granted.sum();
+    let has_limit = |it: &Balance| it.currency.is_some() && it.granted_minor >= granted;
     let (_, balance) = wait_until(|| Ok(phone.get("/v1/balance")?), has_limit)?;
     ensure!(has_limit(&balance), "its limit did not arrive");
+    // The bank's first notice tells the phone its village's rhythm.
+    let (_, mail) =
+        wait_until(|| Ok(phone.get("/v1/mail")?), |it: &MailStatus| it.news_at.is_some())?;
+    ensure!(mail.news_at.is_some(), "its bank's news did not arrive");
     if node.cover_minor > 0 {
-        let fetch = || {
-            // The phone's link may still be opening.
-            drop(phone.post::<Value>("/v1/account/cover", &json!({})));
-            Ok(phone.get("/v1/cover")?)
-        };
-        let (_, cover) = wait_until(fetch, |it: &CoverStatus| it.active)?;
+        let (_, cover) = wait_until(|| Ok(phone.get("/v1/cover")?), |it: &CoverStatus| it.active)?;
         ensure!(cover.active, "its cover did not arrive");
     }
     Ok(())

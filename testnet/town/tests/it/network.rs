@@ -4,6 +4,7 @@ mod clearing;
 mod cover;
 mod customers;
 mod debts;
+mod disasters;
 mod uplinks;
 mod wallet_api;
 
@@ -182,7 +183,7 @@ fn advance_expires_offline_limit_and_online_phone_renews() {
     let user = User::new();
     let up = user.up("--phones 2 --villages 2");
     user.run("offline asha");
-    let status = user.run("advance 11d");
+    let status = user.run("advance 31d");
     for node in [&up.ready["banks"][0], &up.ready["phones"][0]] {
         let path = if node["number"] == 1 { "/v1/status" } else { "/v1/time" };
         assert!(

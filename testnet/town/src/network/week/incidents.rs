@@ -4,16 +4,14 @@
 use super::Week;
 use super::customers::{Parties, Way};
 use crate::network::action::Action;
-use crate::network::nodes::{Network, remove_dir};
+use crate::network::disasters::{self, command, lose_directory, second_disk};
+use crate::network::nodes::Network;
 use crate::network::relay::Fate;
 use crate::network::{in_parallel, members};
 use anyhow::{Result, ensure};
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
-
-/// The files of a bank that its operator keeps elsewhere.
-const KEPT: [&str; 4] = ["genesis", "certificates", "gateway.toml", "keys"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Side {
@@ -56,11 +54,6 @@ impl Incident {
             Self::Partition => "debtor_cut_off_overnight",
         }
     }
-}
-
-/// Returns the path of a file on the second disk of the bank in `dir`.
-fn second_disk(dir: &Path, name: &str) -> String {
-    dir.with_extension("disk").join(name).to_string_lossy().into_owned()
 }
 
 /// Gives the new bank in `dir` a mirror and an operations file.
@@ -156,41 +149,7 @@ fn restore(network: &mut Network, bank: usize) -> Result<()> {
     command(network, bank, &["restore"])
 }
 
-/// Stops the bank gracefully, because a kill may lose the last second of the operations file.
 fn rebuild(network: &mut Network, bank: usize) -> Result<()> {
     network.topology.nodes[bank].stopped = true;
-    network.shut_down([bank])?;
-    lose_directory(network, bank)?;
-    let [mirror, backup, operations] =
-        ["mirror", "backup", "operations"].map(|it| second_disk(&network.node_dir(bank), it));
-    fs::remove_dir_all(&mirror).and_then(|()| fs::create_dir(&mirror))?;
-    command(network, bank, &["rebuild", "--from-backup", &backup])?;
-    // The exit status is 1 while windows wait for payments that phones have yet to resubmit.
-    let args = ["--json", "rebuild", "--operations", &operations];
-    let output = network.command(bank).args(args).output()?;
-    let report: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
-    ensure!(report["stopped"] == false, "bank {} is not rebuilt: {output:?}", bank + 1);
-    Ok(())
-}
-
-/// Deletes a bank's journal, customer database and mesh store.
-fn lose_directory(network: &mut Network, bank: usize) -> Result<()> {
-    let dir = network.node_dir(bank);
-    for entry in fs::read_dir(&dir)? {
-        match entry?.path() {
-            path if KEPT.iter().any(|name| path.ends_with(name)) => {}
-            path if path.is_dir() => remove_dir(&path)?,
-            path => fs::remove_file(path)?,
-        }
-    }
-    network.topology.nodes[bank].token = hundi_node::home::Home::open(&dir)?.pin_api_token()?;
-    Ok(())
-}
-
-/// Runs a gateway command for a bank.
-fn command(network: &Network, bank: usize, args: &[&str]) -> Result<()> {
-    let output = network.command(bank).args(args).output()?;
-    let [out, error] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
-    ensure!(output.status.success(), "{args:?} failed at bank {}: {out}{error}", bank + 1);
-    Ok(())
+    disasters::rebuild(network, bank)
 }

@@ -1,6 +1,7 @@
 //! Tests of shop cover on the real programs.
 
 use super::{User, client, column};
+use hundi_town::town::expect::wait_until;
 use hundi_town::town::paths::Binaries;
 use hundi_town::town::world::own_address;
 use serde_json::{Value, json};
@@ -47,4 +48,22 @@ fn both_shops_are_paid_when_a_copied_phone_has_no_money() {
         totals["totals"]["INR"],
         json!({ "worst_case_minor": 400_000, "pool_minor": 400_000, "default_minor": 0 })
     );
+}
+
+#[test]
+fn connected_phone_hears_of_new_cover_and_a_wage_without_asking() {
+    let user = User::new();
+    let up = user.up("--phones 2");
+    let (bank, asha) = (client(&up.ready["banks"][0]), &up.ready["phones"][0]);
+    let pool = json!({ "kind": "provision", "currency": "INR", "amount_minor": 2_000 });
+    bank.post::<Value>("/v1/operations", &pool).unwrap();
+    let cover = json!({ "author": asha["author"], "ceiling_minor": 2_000 });
+    bank.post::<Value>("/v1/covers", &cover).unwrap();
+    user.run("pay ravi asha 70 --online");
+    for (path, field, expected) in
+        [("/v1/cover", "ceiling_minor", 2_000), ("/v1/wallet/balance", "last_known_minor", 507_000)]
+    {
+        let read = || Ok(client(asha).get::<Value>(path)?[field].take());
+        assert_eq!(wait_until(read, |it| *it == expected).unwrap().1, expected);
+    }
 }
