@@ -14,7 +14,7 @@ use std::process::{Command, Output};
 /// Prefixes of commands that need more than one bank and two devices, such as other banks, a
 /// review, a database, an HSM, a web page or a radio. These run with `--help`, which only checks
 /// that their arguments parse.
-const PARSE_ONLY_COMMANDS: [&str; 26] = [
+const PARSE_ONLY_COMMANDS: [&str; 27] = [
     "hundi-gateway import csv",
     "hundi-gateway doctor",
     "hundi-gateway account close",
@@ -39,6 +39,7 @@ const PARSE_ONLY_COMMANDS: [&str; 26] = [
     "hundi run",
     "hundi page",
     "hundi account",
+    "hundi mail --lost",
     "hundi request 12.50 --ble",
     "hundi import",
 ];
