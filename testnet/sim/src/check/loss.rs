@@ -14,6 +14,8 @@ use hundi_ledger::money::Amount;
 use hundi_ledger::record::checkpoint::Outcome;
 use std::collections::{BTreeMap, BTreeSet};
 
+const HOUR_S: u64 = 3_600;
+
 /// Tracks how much one bank guarantees to the payees of each customer's double spends, and how much
 /// of that it has paid.
 #[derive(Default)]
@@ -34,6 +36,8 @@ pub(in super::super) struct Losses {
     contradicted: BTreeMap<PublicKey, u64>,
     /// Log entries of double spenders that still await payment, with their payers.
     waiting: BTreeMap<Hash, PublicKey>,
+    /// Bank time at the last bulletin, and the clock time from which it advances again.
+    bulletin: Option<(u64, u64)>,
     /// Description of the first violation of the rules for paying double spends.
     pub(super) violation: Option<String>,
 }
@@ -46,7 +50,7 @@ impl Losses {
     }
 
     fn apply_change(&mut self, step: Change, event: &Event, network: &NetworkId) {
-        let at = event.at;
+        let at = self.bank_time(event.at);
         if let Some(debt) = Debt::of(&step) {
             // A review's debt is a timely payment, with a claim on the reserves and the guarantee.
             if debt.held != Some(HoldReason::Review) {
@@ -58,6 +62,11 @@ impl Losses {
             }
         }
         match step {
+            Change::BulletinSigned { .. } => {
+                let (time, since) = self.bulletin.unwrap_or((at, at));
+                let rest = if event.at > since + 72 * HOUR_S { 24 * HOUR_S } else { 0 };
+                self.bulletin = Some((time.max(at), since.max(event.at + rest)));
+            }
             Change::Enrolled { author, customer, .. } => {
                 self.customers.insert(author, customer);
             }
@@ -110,6 +119,13 @@ impl Losses {
             }
             _ => {}
         }
+    }
+
+    /// Returns the time that deadlines use. It lags after a restore, as `docs/operating/running.md`
+    /// describes.
+    fn bank_time(&self, clock: u64) -> u64 {
+        let reach = |(time, since)| time + 3 * clock.saturating_sub(since).min(HOUR_S);
+        self.bulletin.map(reach).map_or(clock, |time: u64| time.min(clock))
     }
 
     fn is_late(&self, entry: &Hash) -> bool {
