@@ -171,12 +171,17 @@ impl Checkpoint {
         self.salt.ends_with(&COMPLETE)
     }
 
+    /// Returns whether the bank has lost entries in a restore, and so cannot list them.
+    pub fn lacks_entries(&self) -> bool {
+        self.salt.ends_with(&LACKING)
+    }
+
     /// Given an entry that the bank is known to have processed, returns whether the bank has since
     /// lost it and needs it resent. This is true if the checkpoint does not list the entry, and
     /// either stops short of `sequence` or is flagged as having lost entries.
     pub fn asks_for(&self, sequence: u32, hash: &Hash) -> bool {
-        let is_lacking = self.salt.ends_with(&LACKING);
-        (is_lacking || sequence >= self.undecided_from()) && self.outcome(sequence, hash).is_none()
+        (self.lacks_entries() || sequence >= self.undecided_from())
+            && self.outcome(sequence, hash).is_none()
     }
 
     /// Returns the amount spent under the grant numbered `serial`, counting only the part of the

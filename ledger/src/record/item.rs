@@ -15,6 +15,7 @@ use crate::id::{AuthorId, BankNumber, Hash, NetworkId};
 use crate::limits::ITEM_BYTES_MAX;
 use alloc::vec::Vec;
 
+const TAG_CHECKPOINT: u8 = 3;
 const TAG_ENTRY: u8 = 7;
 const TAG_RECEIPT: u8 = 8;
 /// Initial buffer capacity, enough for most items. A payment with a short memo takes 282 bytes.
@@ -67,7 +68,7 @@ impl Item {
         Ok(match tag {
             1 => Item::Certificate(Signed::decode(network, record)?),
             2 => Item::Grant(Signed::decode(network, record)?),
-            3 => Item::Checkpoint(Signed::decode(network, record)?),
+            &TAG_CHECKPOINT => Item::Checkpoint(Signed::decode(network, record)?),
             4 => Item::Freeze(Signed::decode(network, record)?),
             5 => Item::Bulletin(Signed::decode(network, record)?),
             6 => Item::Proof(Proof::decode(network, record)?),
@@ -85,6 +86,11 @@ impl Item {
     /// Returns the bytes after the tag if the encoded item is an entry.
     pub(crate) fn as_entry(bytes: &[u8]) -> Option<&[u8]> {
         bytes.strip_prefix(&[TAG_ENTRY])
+    }
+
+    /// Returns the bytes after the tag if the encoded item is a checkpoint.
+    pub fn as_checkpoint(bytes: &[u8]) -> Option<&[u8]> {
+        bytes.strip_prefix(&[TAG_CHECKPOINT])
     }
 
     /// Returns the tag byte, followed by the encoded record.
@@ -108,7 +114,7 @@ impl Item {
         match self {
             Item::Certificate(_) => 1,
             Item::Grant(_) => 2,
-            Item::Checkpoint(_) => 3,
+            Item::Checkpoint(_) => TAG_CHECKPOINT,
             Item::Freeze(_) => 4,
             Item::Bulletin(_) => 5,
             Item::Proof(_) => 6,

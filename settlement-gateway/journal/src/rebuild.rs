@@ -276,12 +276,12 @@ impl Rebuild<'_, '_> {
         self.work.set_time(self.until);
         self.admit_all(&logs);
         for freeze in logs.values().filter_map(|log| log.freeze.clone()) {
-            self.adopt_record(&Item::Freeze(freeze));
+            self.adopt_records(&[Item::Freeze(freeze)]);
         }
         // Restore the epoch (heartbeat number) before double-spend proofs trigger freezes. A freeze
         // dated too early would make payees appear to have known of it.
         if let Some(newest) = records.iter().find(|record| matches!(record, Item::Bulletin(_))) {
-            self.adopt_record(newest);
+            self.adopt_records(core::slice::from_ref(newest));
         }
         // The exported files also list each replayed event's postings as plain operations. Skip
         // those.
@@ -308,7 +308,7 @@ impl Rebuild<'_, '_> {
         }
         self.reopen_debts();
         self.finish_refunds();
-        records.iter().for_each(|record| self.adopt_record(record));
+        self.adopt_records(records);
         self.work.resume();
         // Balances still include advances, so do not retry other pending work yet.
         self.work.pay_ready();
@@ -373,9 +373,12 @@ impl Rebuild<'_, '_> {
         }
     }
 
-    /// Adopts a bank-signed record that is missing from the journal.
-    fn adopt_record(&mut self, record: &Item) {
-        if self.work.is_unknown_record(record) {
+    /// Adopts the bank-signed records that are missing from the journal.
+    fn adopt_records(&mut self, records: &[Item]) {
+        // Look first: beside an adopted checkpoint, an older one would count as superseded.
+        let mut seen = BTreeSet::new();
+        let is_new = |it: &&Item| self.work.is_unknown_record(it) && seen.insert(it.id());
+        for record in Vec::from_iter(records.iter().filter(is_new)) {
             self.work.record(Change::TakenOver { item: record.encode() }, Vec::new());
             if matches!(record, Item::Checkpoint(_) | Item::Freeze(_)) {
                 self.work.publish(record);

@@ -66,7 +66,7 @@ pub(crate) async fn tail_journal(
         let (snapshot, journal) = (app.monitor.snapshot(), Arc::clone(&app.journal));
         let version = (snapshot.events, app.flush.record_deletions.load(Ordering::SeqCst));
         let mut sidecar = std::mem::take(&mut records);
-        let monitor = Arc::clone(&app.monitor);
+        let (monitor, network) = (Arc::clone(&app.monitor), app.network);
         let work = move || {
             monitor.writes.measure_operations_disk(&place);
             // If the file was removed or its disk replaced, recreate it with the full history.
@@ -80,7 +80,7 @@ pub(crate) async fn tail_journal(
             // processing is halted: a stale journal would overwrite newer copies that recovery
             // needs.
             if !snapshot.stopped && !is_more {
-                sidecar.write_if_due(&place, &*journal, version, is_last)?;
+                sidecar.write_if_due(&place, (&network, &*journal), version, is_last)?;
             }
             Ok((written, sidecar, is_more))
         };

@@ -6,7 +6,12 @@
 use super::WriteError;
 use crate::bank::mark::Mark;
 use hundi_gateway_storage::journal::JournalStore;
+use hundi_ledger::id::NetworkId;
+use hundi_ledger::record::Signed;
+use hundi_ledger::record::checkpoint::Checkpoint;
+use hundi_ledger::record::item::Item;
 use hundi_transports::container;
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
@@ -72,6 +77,27 @@ fn write(file: &Path, records: &[Vec<u8>]) -> io::Result<()> {
     surplus.take_while(|path| path.exists()).try_for_each(fs::remove_file)
 }
 
+/// Returns the file's checkpoints that list entries which their successors among `records` lack. A
+/// restored bank cannot list what it has lost, and a second rebuild would not recognise those entries.
+fn superseded_evidence(
+    file: &Path,
+    network: &NetworkId,
+    records: &[Vec<u8>],
+) -> io::Result<Vec<Vec<u8>>> {
+    let checkpoint =
+        |bytes: &Vec<u8>| Signed::<Checkpoint>::decode(network, Item::as_checkpoint(bytes)?).ok();
+    let lacking = records.iter().filter_map(checkpoint).filter(|it| it.lacks_entries());
+    let lacking = BTreeMap::from_iter(lacking.map(|it| (it.author, it)));
+    let mut earlier = if lacking.is_empty() { Vec::new() } else { read(file)? };
+    earlier.retain(|bytes| {
+        let Some(old) = checkpoint(bytes) else { return false };
+        lacking.get(&old.author).is_some_and(|new| {
+            old.names.iter().any(|name| new.names.iter().all(|it| it.sequence != name.sequence))
+        })
+    });
+    Ok(earlier)
+}
+
 /// Rate-limited writer of the file that backs up the bank's signed records.
 #[derive(Debug, Default)]
 pub struct SidecarWriter {
@@ -86,7 +112,7 @@ impl SidecarWriter {
     pub fn write_if_due(
         &mut self,
         file: &Path,
-        journal: &dyn JournalStore,
+        (network, journal): (&NetworkId, &dyn JournalStore),
         version: (u64, u64),
         is_last: bool,
     ) -> Result<(), WriteError> {
@@ -94,7 +120,8 @@ impl SidecarWriter {
         if version == self.version || !is_last && self.next.is_some_and(|next| began < next) {
             return Ok(());
         }
-        let (records, mut last) = (journal.records()?, None);
+        let (mut records, mut last) = (journal.records()?, None);
+        records.extend(superseded_evidence(file, network, &records)?);
         journal.read(version.0, &mut |event| {
             last = Some(event);
             true
@@ -135,7 +162,8 @@ mod tests {
         });
         current.decide([1; 32], &Person::new(1).joining()).unwrap();
         let (file, version) = (dir.path().join("operations.log"), (current.bank.events(), 0));
-        SidecarWriter::default().write_if_due(&file, &*current.journal, version, true).unwrap();
+        let source = (&network().id(), &*current.journal);
+        SidecarWriter::default().write_if_due(&file, source, version, true).unwrap();
         let count =
             |gateway: &TestGateway| read_unless_known(&file, &*gateway.journal).unwrap().len();
         let all = current.published.len();

@@ -25,3 +25,20 @@ fn courier_carries_a_loss_report_and_what_a_restore_has_lost() {
     let device: Value = client(&up.ready["banks"][0]).get(&lost).unwrap();
     assert_eq!(device["frozen"], "lost", "{device}");
 }
+
+#[test]
+fn sales_between_limit_requests_return_after_two_restores() {
+    let user = User::new();
+    let _up = user.up("--phones 3");
+    user.run("offline village-1");
+    user.run("backup");
+    for _ in 0..2 {
+        user.run("pay asha ravi 60");
+        user.run("advance 7d");
+        user.run("courier meena");
+    }
+    (0..2).for_each(|_| _ = user.run("restore"));
+    assert_eq!(user.column("balance_minor")[1], 500_000);
+    (0..2).for_each(|_| _ = user.run("courier meena"));
+    assert_eq!(user.column("balance_minor"), json!([488_000, 512_000, 500_000]));
+}
