@@ -291,6 +291,8 @@ impl Wallet {
             own.resubmit.insert(*id);
             step.write_row([MAIL_KEY, &id.0].concat(), Some(Vec::new()));
         }
+        let filed = own.stored.mail.reports.iter_mut().filter(|it| it.answer == Answer::Done);
+        filed.for_each(|it| it.answer = Answer::Later);
         own.acknowledged.clear();
         own.stored.restored_at = restored_at;
     }

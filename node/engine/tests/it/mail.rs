@@ -137,6 +137,12 @@ fn app_carries_a_complaint_and_its_answer_without_reading_them() {
 
     desk.serve(&mut world, courier, gateway);
     assert_eq!(desk.requests.len(), 1, "an answered request is not repeated");
+
+    desk.restored_at = 1;
+    world.pass(DAY);
+    (0..2).for_each(|_| desk.serve(&mut world, villager, gateway));
+    assert_eq!(desk.requests.len(), 2, "a restore may have lost it");
+    assert_eq!(heard(&world, villager).1, [Answer::Done]);
 }
 
 #[test]
