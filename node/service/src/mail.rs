@@ -64,8 +64,12 @@ fn complaint(payment: String, text: &str) -> Result<Request, Refusal> {
     if payment.parse::<Hash>().is_err() && payment.parse::<TransferId>().is_err() {
         return Err(Refusal::input("this is not a payment ID: copy it from the history"));
     }
-    if text.is_empty() || text.len() > COMPLAINT_BYTES_MAX {
-        return Err(Refusal::input("describe the problem in at most half a page"));
+    if text.is_empty() {
+        return Err(Refusal::input("the text is empty: describe the problem"));
+    }
+    if text.len() > COMPLAINT_BYTES_MAX {
+        let fitting = text[..text.floor_char_boundary(COMPLAINT_BYTES_MAX)].chars().count();
+        return Err(Refusal::input(format!("the text is too long: {fitting} characters fit")));
     }
     Ok(Request::Complaint { payment, text: text.to_owned() })
 }

@@ -85,7 +85,7 @@ fn describe_cover(covered: &CoveredPayment, currency: Currency, now: u64) -> Vec
         ("settled", _) => (cover.claim_status.as_deref() == Some("paid"))
             .then(|| "paid by your bank's guarantee".to_owned()),
         ("received" | "contested" | "rejected", Some(left)) => Some(format!(
-            "guaranteed by your bank, if this device reaches it within {}",
+            "guaranteed by your bank, if this device or a courier reaches it\n  within {}",
             duration::in_words(left)
         )),
         ("received", None) if is_sale => Some("not guaranteed until the bank has paid".to_owned()),

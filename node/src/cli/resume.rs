@@ -14,8 +14,8 @@ use std::fs;
 pub(super) fn why_not_signing(status: &Status) -> Option<&'static str> {
     if status.stopped {
         return Some(
-            "STOPPED   this key has signed elsewhere, so it signs nothing here. Have your bank\n          \
-             stop this device as lost, and set up a new one in another directory\n",
+            "STOPPED   this key has signed elsewhere, so it signs nothing here. Have your\n          \
+             bank stop this device as lost, and set up a new one in another directory\n",
         );
     }
     let copied =

@@ -34,7 +34,7 @@ pub(crate) struct VillageArgs {
     /// courier: 30 with a weekly one.
     #[arg(long, value_name = "N")]
     days: Option<u8>,
-    /// Days between the courier's trips, or 0 if none is planned. An account that joins a village
+    /// Days between the courier's trips, up to 14, or 0 if none is planned. An account that joins a village
     /// gets 7. Limits and cover survive one missed trip.
     #[arg(long, value_name = "N")]
     courier_days: Option<u8>,
@@ -90,17 +90,20 @@ pub(super) fn execute(client: &Client, args: &VillageArgs) -> Result<Report, Fai
         let village = village.map_or("no village".to_owned(), |it| format!("village {it}"));
         let near = near.map_or("no box".to_owned(), |name| format!("box {name}"));
         shown += &format!("{name}\n  {near}, {payments} payments, {days} days\n  {village}\n");
-        if let Some(every) = courier_days {
-            let back = if returns_next_day { "within a day" } else { "at the next visit" };
-            shown += &format!("  courier every {every} days, answers {back}\n");
-        }
+        let back = if returns_next_day { "within a day" } else { "at the next visit" };
+        shown += &match courier_days {
+            None => "  no courier is planned\n".to_owned(),
+            Some(1) => "  courier every day\n".to_owned(),
+            Some(every) => format!("  courier every {every} days, answers {back}\n"),
+        };
         all.insert(account, settings);
     }
     if moves {
         shown += "Apps and laptops that have joined learn of this within six hours online.\n";
     }
     if sets_terms || moves || args.near.is_some() {
-        shown += "Payments and days apply from each phone's next renewal, within about a day.\n";
+        shown += "Payments and days apply from each phone's next renewal: within about a day if it\n\
+                  is online, and otherwise when a courier has brought it.\n";
     }
     Ok(Report::new(shown, json!({ "accounts": all })))
 }
