@@ -260,6 +260,9 @@ fn full_storage_is_reported_and_payment_can_be_retried() {
         }
         asha.command("Storage.overrideQuotaForOrigin", &parts).unwrap();
     };
+    // Otherwise storing the bank's first news would be the write that fails.
+    let news = "return import('/page/device.js').then(({ ask }) => ask('/v1/mail'))";
+    asha.until(|| Ok(asha.run(news)?["news_at"].is_u64()), "news").unwrap();
     quota(Some(1));
     // Reload so that the quota applies: the browser keeps space reserved for a file until it is
     // closed.

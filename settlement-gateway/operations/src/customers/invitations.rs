@@ -280,6 +280,8 @@ async fn confirm(Call { app, by, .. }: Call, body: Confirm) -> Result<Invitation
     }
     let (id, at) = (invitation.id, app.clock.now());
     app.with_db(move |db| db.confirm(&id, at)).await?;
+    // The phone's mail was not answered until now.
+    app.monitor.mail.on_account_change(customer);
     let confirmed = Invitation { confirmed: Some(at), ..invitation.clone() };
     Ok(render(&app, &confirmed, &context))
 }
