@@ -100,9 +100,19 @@ pub(super) async fn resolve(
             "the account is closed: refund the payer at the provider, then fail this payment";
         return Err(Problem::conflict(detail).with_code(ErrorCode::Closed));
     }
+    if !is_paid && state.is_savings() && is_pending_at_rail(app, state).await {
+        let detail = "the core still holds this transfer for its checker, and may yet post it: \
+                      reject it there, and it fails by itself";
+        return Err(Problem::conflict(detail));
+    }
     let step = if is_paid { Step::Succeed } else { Step::Fail(Reason::ResolvedByStaff) };
     let next = machine::apply(state.next(app.clock.micros()), step);
     commit(app, &State { reason: Some(Reason::ResolvedByStaff), ..next }, actor).await.map(drop)
+}
+
+async fn is_pending_at_rail(app: &Service, state: &State) -> bool {
+    let record = query(app, state, state.route()).await.ok().flatten();
+    record.is_some_and(|it| it.report.status == hundi_rails::Status::Pending)
 }
 
 /// Returns the next step if the ledger's postings already determine it: for a payment between this

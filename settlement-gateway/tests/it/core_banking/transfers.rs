@@ -103,6 +103,21 @@ fn lost_reply_approval_and_short_balance_each_end_once() {
 }
 
 #[test]
+fn staff_cannot_fail_a_transfer_that_awaits_the_cores_checker() {
+    at_core(Front::Fineract, "", |bank| {
+        let amina = bank.member(1);
+        bank.core.set_approvals(true);
+        let waiting = transfer(&amina.api, "to_savings", 700).1;
+        assert_eq!(bank.refresh_after(4 * DAY, &waiting)["status"], "needs_review");
+        let resolve = format!("{}/resolve", path(&waiting));
+        assert_eq!(bank.staff.post(&resolve, &json!({ "outcome": "failed" })).0, 409);
+        bank.core.decide_all(true);
+        assert_eq!(bank.refresh_after(31, &waiting)["status"], "succeeded");
+        assert_eq!(bank.balances(&amina, 1), [FUNDS - 700, SAVINGS + 700]);
+    });
+}
+
+#[test]
 fn daily_cap_holds_under_a_race_and_pause_stops_pulls() {
     at_core(Front::Fineract, "from_savings_day_max = { INR = 100 }\n", |bank| {
         let amina = &bank.member(1).api;
