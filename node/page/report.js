@@ -26,7 +26,7 @@ export function Report({ payment, go }) {
   const id = payment.id ?? payment.ref;
   const earlier = new Map(sent()).get(id);
   const [mailed, setMailed] = useState(null);
-  const readMail = () => ask("/v1/mail").then(({ reports }) => setMailed(reports.findLast((it) => it.about === id)));
+  const readMail = () => ask("/v1/mail").then(({ reports }) => setMailed(reports.findLast((/** @type {{ about: string }} */ it) => it.about === id)));
   useEffect(() => { readMail().catch(() => {}); }, []);
   const parties = say(payment.direction === "in" ? "from" : "to", { name: called(payment) });
   const about = `${money(payment.amount_minor, payment.currency)} ${parties}`;

@@ -26,8 +26,8 @@ impl World {
             (Correspondent { device, sealing: author.sealing }, author.freeze.is_some());
         let dispatch = host.keys.open_dispatch(&network, &to, &page)?;
         let answers = self.decide_dispatch(bank, &to, &dispatch)?;
-        let mut notice = Notice::default();
-        notice.answers = dispatch.requests.iter().map(Request::id).zip(answers).collect();
+        let answers = dispatch.requests.iter().map(Request::id).zip(answers).collect();
+        let mut notice = Notice { answers, ..Notice::default() };
         let courier = self.scenario.ways.courier.map(|it| it.rhythm());
         let time = u32::try_from(self.hosts[bank as usize].clock(self.now_ms())).ok()?;
         if number == 0 && !is_frozen && courier.is_some() {
