@@ -516,7 +516,7 @@ fn unlinked_claims_are_refused_if_forged_oversized_or_late() {
     {
         assert_eq!(world.claim(shop, &Log::new(1).pay(payer, shop, minor)), Err(refusal));
     }
-    world.tick_at(START + u64::from(CoverTerms::PRESENT_SECONDS) + 1);
+    world.tick_at(START + u64::from(CoverTerms::PRESENT_SECONDS + CoverTerms::GRACE_SECONDS) + 1);
     assert_eq!((it.claim(), it.balances()), (Err(ClaimError::Expired), [0; 4]));
     it.link();
     assert_eq!(it.balances(), [0, 20, Unlinked::LATER, 0]);
