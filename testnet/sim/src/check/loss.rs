@@ -62,11 +62,7 @@ impl Losses {
             }
         }
         match step {
-            Change::BulletinSigned { .. } => {
-                let (time, since) = self.bulletin.unwrap_or((at, at));
-                let rest = if event.at > since + 72 * HOUR_S { 24 * HOUR_S } else { 0 };
-                self.bulletin = Some((time.max(at), since.max(event.at + rest)));
-            }
+            Change::BulletinSigned { .. } => self.follow_bulletin(event.at),
             Change::Enrolled { author, customer, .. } => {
                 self.customers.insert(author, customer);
             }
@@ -121,11 +117,17 @@ impl Losses {
         }
     }
 
-    /// Returns the time that deadlines use. It lags after a restore, as `docs/operating/running.md`
-    /// describes.
+    /// Advances bank time, which lags after a restore, as `docs/operating/running.md` describes.
+    fn follow_bulletin(&mut self, clock: u64) {
+        let (time, since) = self.bulletin.unwrap_or((clock, clock));
+        let reached = time + 3 * clock.saturating_sub(since).min(HOUR_S);
+        let rest = if clock > since + 72 * HOUR_S { 24 * HOUR_S } else { 0 };
+        self.bulletin = Some((reached.min(clock).max(time), since.max(clock + rest)));
+    }
+
+    /// Returns the time that deadlines use: the clock's, less the lag at the last bulletin.
     fn bank_time(&self, clock: u64) -> u64 {
-        let reach = |(time, since)| time + 3 * clock.saturating_sub(since).min(HOUR_S);
-        self.bulletin.map(reach).map_or(clock, |time: u64| time.min(clock))
+        clock.saturating_sub(self.bulletin.map_or(0, |(time, since)| since.saturating_sub(time)))
     }
 
     fn is_late(&self, entry: &Hash) -> bool {
