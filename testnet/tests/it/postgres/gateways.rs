@@ -73,8 +73,11 @@ impl Bank {
         self.node(name).begin(&["--reach", reach, "--store", &url(store)]).unwrap()
     }
 
+    /// Starts a gateway, and waits for its first answer: until then, it exits if the database fails.
     fn start(&self, name: &str) -> Process {
-        self.begin(name, self.server.dir(), "none").finish().unwrap()
+        let gateway = self.begin(name, self.server.dir(), "none").finish().unwrap();
+        status(&gateway);
+        gateway
     }
 
     /// Starts both gateways, and returns them with their public addresses.
