@@ -1,4 +1,4 @@
-//! The bank's side of [mail](hundi_ledger::mail): opens dispatches, decides the requests that move
+//! The bank's side of [mail]: opens dispatches, decides the requests that move
 //! money, and seals notices.
 
 use crate::bank::Bank;

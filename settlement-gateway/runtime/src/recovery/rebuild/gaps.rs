@@ -22,7 +22,7 @@ pub struct Gaps {
     /// Accounts whose name and login are lost.
     pub unnamed: Vec<CustomerId>,
     /// Reserved funds (holds) that are frozen because their release conditions were lost; see
-    /// [`super::Books::frozen_holds`].
+    /// [`super::RebuildReport::frozen_holds`].
     pub frozen_holds: Vec<(CustomerId, Currency, u64)>,
     /// Descriptions of the follow-up tasks that staff must do manually.
     pub tasks: Vec<String>,
