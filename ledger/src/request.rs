@@ -23,6 +23,8 @@ const BYTES_MAX: usize = 1024;
 pub const HINTS_MAX: usize = 4;
 /// Maximum length of a connection hint, in bytes.
 pub const HINT_BYTES_MAX: usize = 128;
+/// The hint that the payee's Bluetooth session takes all parts of a payment in one batch.
+pub const PARTS_HINT: &str = "parts";
 
 /// Prefix that marks a request id as reusable by many payers, as for a printed QR code. A random id
 /// has it by chance with a probability of 2^-32. Reusable requests from older releases lack it.
@@ -101,10 +103,11 @@ pub enum ParseRequestError {
 
 impl PaymentRequest {
     /// Returns whether the request may be paid in several [parts](crate::body::Part). A Bluetooth
-    /// request never may, because a Bluetooth session carries only one entry.
+    /// request may only with [`PARTS_HINT`].
     pub fn takes_parts(&self) -> bool {
         let is_session = self.hints.iter().any(|hint| hint.starts_with("ble:"));
-        self.request == self.request.in_parts() && !is_session
+        self.request == self.request.in_parts()
+            && (!is_session || self.hints.iter().any(|it| &**it == PARTS_HINT))
     }
 
     /// Encodes the request as `HUNDI:` text for a QR code or link.

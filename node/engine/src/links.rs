@@ -59,6 +59,10 @@ use undelivered::Undelivered;
 /// A received message that the engine must pass to another component.
 #[allow(clippy::large_enum_variant)] // Short-lived.
 pub(crate) enum PeerMessage {
+    /// The parts of one payment, which get one answer.
+    Offers(Vec<Offer>),
+    /// The payee's answer to the parts of one payment.
+    Replies(Vec<Reply>),
     /// An item that was pushed outside a sync session, or sent in reply to a payment offer.
     Item(Vec<u8>),
     /// Sync session outputs, to be executed in order.
@@ -225,6 +229,12 @@ impl Links {
             }
             _ => match Message::decode(bytes) {
                 Ok(Message::Offer(offer)) => return Some(PeerMessage::Offer(offer)),
+                Ok(Message::Offers(all)) if !mesh => {
+                    return Some(PeerMessage::Offers(all.to_vec()));
+                }
+                Ok(Message::Replies(all)) if !mesh => {
+                    return Some(PeerMessage::Replies(all.to_vec()));
+                }
                 Ok(Message::Reply(Reply::Receipt(item))) => {
                     return Some(PeerMessage::Item(item.to_vec()));
                 }

@@ -12,7 +12,7 @@ use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::codec::{self, DecodeError, List};
 use hundi_ledger::id::{AuthorId, BankNumber, Hash, Serial, Signature};
-use hundi_ledger::limits::ITEM_BYTES_MAX;
+use hundi_ledger::limits::{ITEM_BYTES_MAX, PAYMENT_PARTS_MAX};
 use hundi_ledger::offer::Offer;
 use hundi_ledger::seal::card::SEALED_BYTES;
 use hundi_ledger::verdict::payee::DeferReason;
@@ -32,6 +32,8 @@ const TAG_RESTORED: u8 = 26;
 const TAG_VILLAGE: u8 = 27;
 const TAG_INTERBANK: u8 = 28;
 pub(crate) const TAG_MAIL: u8 = 29;
+const TAG_OFFERS: u8 = 30;
+const TAG_REPLIES: u8 = 31;
 
 /// The tag of a sync session's opening message.
 pub(crate) const TAG_SYNC_OPEN: u8 = 1;
@@ -135,6 +137,10 @@ pub(crate) enum Message {
     Village([u8; 8]),
     Interbank(InterbankMessage),
     Mail(MailMessage),
+    /// All parts of a payment, for a payment link, which carries one message each way.
+    Offers(List<Offer, PAYMENT_PARTS_MAX>),
+    /// The answer to `Offers`.
+    Replies(List<Reply, PAYMENT_PARTS_MAX>),
 }
 
 impl Message {
@@ -161,6 +167,8 @@ impl Message {
             TAG_VILLAGE => Message::Village(codec::decode(rest, MESSAGE_BYTES_MAX)?),
             TAG_INTERBANK => Message::Interbank(codec::decode(rest, MESSAGE_BYTES_MAX)?),
             TAG_MAIL => Message::Mail(codec::decode(rest, MESSAGE_BYTES_MAX)?),
+            TAG_OFFERS => Message::Offers(codec::decode(rest, MESSAGE_BYTES_MAX)?),
+            TAG_REPLIES => Message::Replies(codec::decode(rest, MESSAGE_BYTES_MAX)?),
             other => return Err(DecodeError::Tag(other)),
         })
     }
@@ -181,6 +189,8 @@ impl Message {
             Message::Village(id) => (TAG_VILLAGE, codec::encode(id)),
             Message::Interbank(message) => (TAG_INTERBANK, codec::encode(message)),
             Message::Mail(message) => (TAG_MAIL, codec::encode(message)),
+            Message::Offers(offers) => (TAG_OFFERS, codec::encode(offers)),
+            Message::Replies(replies) => (TAG_REPLIES, codec::encode(replies)),
         };
         let mut bytes = alloc::vec![tag];
         bytes.extend_from_slice(&rest);

@@ -6,6 +6,7 @@
 use crate::error::LoadError;
 use crate::input::LinkId;
 use crate::limit_counters::Cap;
+use crate::message::{Message, Reply};
 use crate::output::{Answer, Event, Output, Payload, Write};
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -214,6 +215,22 @@ impl<'a> Step<'a> {
 
     pub(crate) fn send(&mut self, link: LinkId, payload: Payload) {
         self.outputs.push(Output::Send { link, after: 0, payload });
+    }
+
+    /// Takes back the replies to offers that this call has queued for a link.
+    pub(crate) fn take_replies(&mut self, on: LinkId) -> Vec<Reply> {
+        let mut replies = Vec::new();
+        self.outputs.retain(|output| {
+            let Output::Send { link, payload: Payload::Message(bytes), .. } = output else {
+                return true;
+            };
+            let Ok(Message::Reply(reply)) = Message::decode(bytes) else { return true };
+            if *link == on && !replies.contains(&reply) {
+                replies.push(reply);
+            }
+            *link != on
+        });
+        replies
     }
 
     pub(crate) fn answer(&mut self, id: u64, answer: Answer) {

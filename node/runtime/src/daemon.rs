@@ -530,7 +530,7 @@ impl Daemon {
     pub async fn pay_nearby(&self, request: &PaymentRequest, id: Hash) -> Result<bool, Stopped> {
         let Some(session) = self.reachable_session(request) else { return Ok(false) };
         let (reply, answer) = oneshot::channel();
-        let request = Request::PayNearby { session, id, reply };
+        let request = Request::PayNearby { session, id, takes_parts: request.takes_parts(), reply };
         self.requests.send(request).await.map_err(|_| Stopped)?;
         answer.await.map_err(|_| Stopped)
     }

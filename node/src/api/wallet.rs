@@ -16,6 +16,7 @@ use hundi_api::cover::CoveredHistory;
 use hundi_api::wallet::{NewPaymentRequest, Paid, Pay, Request};
 use hundi_api::{Done, Typed};
 use hundi_engine::{Control, ask};
+use hundi_ledger::request::PARTS_HINT;
 use hundi_service::flow::FlowHandler;
 use hundi_service::routes::{DeviceView, Driver, DriverRoute, QueryHandler};
 use hundi_service::wallet::{self, Order};
@@ -138,7 +139,7 @@ async fn request(
     let ble = body.ble;
     let invitation = ble.then(|| app.daemon.invitation()).transpose()?;
     let addresses = app.daemon.listening().await?;
-    let nearby = invitation.iter().map(|invitation| invitation.session.encode());
+    let nearby = invitation.iter().flat_map(|it| [it.session.encode(), PARTS_HINT.to_owned()]);
     let boxes = [app.identity.box_names(&addresses), app.daemon.uplinks.boxes()].concat();
     let near = boxes.first().map(BoxName::hint);
     let hints = nearby.chain(near).chain(addresses.iter().map(|address| address.to_string()));

@@ -81,7 +81,7 @@ pub(crate) static CHECKS: &[Check] = &[
     check("failover", "failover", &["patroni", "namespaces"], r#""$PROGRAMS/hundi-testnet" cluster --drill"#),
     check("failover", "cluster-restore", &["patroni", "pgbackrest", "namespaces", "shell-tools"], "bash testnet/deploy/patroni.sh"),
     check("bluetooth", "bluetooth", &["guest"], r#"bash testnet/ble/guest.sh foreign-test &&
-        "$PROGRAMS/hundi-testnet" ble --json --payments 2 pay-gatt pay-l2cap refusal strangers-sync traveller foreign-gatt bank-settles"#),
+        "$PROGRAMS/hundi-testnet" ble --json --payments 2 pay-gatt pay-l2cap pay-parts refusal strangers-sync traveller foreign-gatt bank-settles"#),
     check("android", "android", &["jvm", "chromium", "page"], "cargo build --workspace --lib && python3 -B testnet/android/run.py test"),
     check("android", "android-checklist", &["jvm", "chromium", "page"],
         "cargo build --workspace --lib && python3 -B testnet/android/run.py checklist"),

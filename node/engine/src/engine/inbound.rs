@@ -9,11 +9,14 @@ use crate::links::{Link, PeerMessage};
 use crate::mailbox::Mailbox;
 use crate::mesh_state::MeshState;
 use crate::message::Message;
+use crate::message::Reply;
 use crate::output::{Payload, Published};
 use crate::step::Step;
 use crate::wallet::renew::Contact;
 use alloc::vec::Vec;
+use hundi_ledger::codec::List;
 use hundi_ledger::id::{AuthorId, Serial};
+use hundi_ledger::limits::PAYMENT_PARTS_MAX;
 use hundi_ledger::offer::Offer;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::Key;
@@ -82,6 +85,12 @@ impl Engine {
                 self.ingest_from_link(step, id, &item);
             }
             Some(PeerMessage::Offer(offer)) => self.handle_offer(step, id, offer),
+            Some(PeerMessage::Offers(offers)) => self.handle_offers(step, id, offers),
+            Some(PeerMessage::Replies(replies)) => {
+                for reply in replies {
+                    self.handle_message(step, id, &Message::Reply(reply).encode());
+                }
+            }
             Some(PeerMessage::Mailbox(posted)) => self.handle_mailbox_request(step, id, posted),
             Some(PeerMessage::Routed { payee, offer }) => {
                 self.handle_routed_payment(step, id, payee, offer)
@@ -126,6 +135,22 @@ impl Engine {
             None | Some(PeerMessage::Skipped { .. }) => {}
         }
         self.choose_offers(step, id);
+    }
+
+    /// Answers the parts of one payment in one message, because the payer then closes the link.
+    fn handle_offers(&mut self, step: &mut Step<'_>, id: LinkId, offers: Vec<Offer>) {
+        for offer in offers {
+            self.handle_offer(step, id, offer);
+        }
+        let mut replies = step.take_replies(id);
+        // Earlier parts have only waited for the last.
+        let last = replies.pop();
+        replies.retain(|it| matches!(it, Reply::Receipt(_)));
+        replies.extend(last);
+        replies.truncate(PAYMENT_PARTS_MAX);
+        if let Some(replies) = List::new(replies).ok().filter(|it| !it.is_empty()) {
+            self.links.send_message(step, id, &Message::Replies(replies));
+        }
     }
 
     /// Selects which records the running sync session offers to the peer. This applies only if the

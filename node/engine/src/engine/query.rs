@@ -255,6 +255,12 @@ impl Engine {
         self.wallet.as_ref()?.private_offer_of(self.replica(), &self.view(shelf), id)
     }
 
+    /// Like [`Engine::offer_of`], with all parts of the payment, for a request that
+    /// [takes parts](hundi_ledger::request::PaymentRequest::takes_parts).
+    pub fn whole_offer_of(&self, id: &Hash, shelf: &dyn Shelf) -> Option<Vec<u8>> {
+        self.wallet.as_ref()?.private_offers_of(self.replica(), &self.view(shelf), id)
+    }
+
     pub(super) fn offer(&self, shelf: &dyn Shelf, id: &Hash) -> Option<Vec<u8>> {
         self.wallet.as_ref()?.offer_of(self.replica(), shelf, id)
     }

@@ -35,12 +35,39 @@ impl Wallet {
         shelf: &dyn Shelf,
         id: &Hash,
     ) -> Option<Vec<u8>> {
-        let mut offer = self.draft_offer(replica, shelf, id)?;
+        Some(Message::Offer(self.with_card(self.draft_offer(replica, shelf, id)?)).encode())
+    }
+
+    /// Like [`Self::private_offer_of`], for all unanswered parts of a payment. Each record goes once.
+    pub(crate) fn private_offers_of(
+        &self,
+        replica: &Replica,
+        shelf: &dyn Shelf,
+        id: &Hash,
+    ) -> Option<Vec<u8>> {
+        let parts = self.related_parts(self.records.get(id)?);
+        let (mut offers, mut sent) = (Vec::<Offer>::new(), Vec::new());
+        for offer in parts.iter().filter_map(|it| self.draft_offer(replica, shelf, &it.id)) {
+            let mut offer = self.with_card(offer);
+            let fresh =
+                Vec::from_iter(offer.records.iter().filter(|it| !sent.contains(*it)).cloned());
+            sent.extend(fresh.iter().cloned());
+            offer.records = List::new(fresh).ok()?;
+            offers.push(offer);
+        }
+        let message = match offers.len() {
+            0 | 1 => Message::Offer(offers.pop()?),
+            _ => Message::Offers(List::new(offers).ok()?),
+        };
+        Some(message.encode())
+    }
+
+    fn with_card(&self, mut offer: Offer) -> Offer {
         let card = self.own_card().and_then(|card| List::new(card).ok());
         if let Ok(records) = List::new(offer.records.iter().cloned().chain(card).collect()) {
             offer.records = records;
         }
-        Some(Message::Offer(offer).encode())
+        offer
     }
 
     /// Returns the offer messages of unsettled payments that have no receipt yet, to send on a new

@@ -70,6 +70,35 @@ fn are_refused(world: &World, parts: &[Hash]) -> bool {
 }
 
 #[test]
+fn payment_link_carries_all_parts_in_one_exchange() {
+    let (mut world, _, parts) = undelivered_payment();
+    let payer = &world.devices[0];
+    let bytes = payer.engine.whole_offer_of(&parts[0], &payer.store).unwrap();
+    assert!(bytes.len() <= 4_000, "{} bytes do not fit the first handshake message", bytes.len());
+    let link = world.connect(0, 1, Over::Payment);
+    world.input(1, Input::Message { link, bytes });
+    world.run();
+    assert_eq!(incoming(&world, 1), [(500, "received"), (300, "received")]);
+    let payer = &world.devices[0];
+    assert_eq!(
+        payer.engine.whole_offer_of(&parts[0], &payer.store),
+        None,
+        "both receipts are back"
+    );
+}
+
+#[test]
+fn bluetooth_request_takes_parts_only_with_its_hint() {
+    let mut world = renewal_world();
+    let request = world.request(1, 800);
+    let with = |hints: &[&str]| {
+        let hints = List::new(hints.iter().map(|it| Text::new(*it).unwrap()).collect()).unwrap();
+        PaymentRequest { hints, ..request.clone() }.takes_parts()
+    };
+    assert_eq!([&[][..], &["ble:x"], &["ble:x", "parts"]].map(with), [true, false, true]);
+}
+
+#[test]
 fn payment_is_split_across_grants() {
     for (sum, parts) in [(500, &[500][..]), (501, &[500, 1]), (1_000, &[500, 450, 50])] {
         let mut world = renewal_world();

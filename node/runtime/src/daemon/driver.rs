@@ -74,7 +74,7 @@ pub(super) enum Request {
     Scanned { messages: Vec<Vec<u8>>, reply: oneshot::Sender<()> },
     Advertise(AdvertisedSession),
     Approach { session: Session, is_leaving: bool },
-    PayNearby { session: Session, id: Hash, reply: oneshot::Sender<bool> },
+    PayNearby { session: Session, id: Hash, takes_parts: bool, reply: oneshot::Sender<bool> },
     Stop(oneshot::Sender<Infallible>),
 }
 
@@ -338,8 +338,8 @@ impl Driver {
             Request::Approach { session, is_leaving } => {
                 self.send_ble_command(BleCommand::Approach { session, is_leaving })
             }
-            Request::PayNearby { session, id, reply } => {
-                let looks = self.pay_nearby(session, &id);
+            Request::PayNearby { session, id, takes_parts, reply } => {
+                let looks = self.pay_nearby(session, &id, takes_parts);
                 let _ = reply.send(looks);
             }
             Request::Stop(ended) => self.ended = Some(ended),

@@ -34,6 +34,7 @@ const CROWD: &[(&str, ScenarioFn)] = &[("three-at-once", crowd::three_payers)];
 const PAIR: &[(&str, ScenarioFn)] = &[
     ("pay-l2cap", |guest| pay(guest, &[])),
     ("pay-gatt", advertising::pay_discoverable),
+    ("pay-parts", pay_in_parts),
     ("refusal", refusal),
     ("strangers-sync", strangers),
     ("traveller", traveller),
@@ -76,6 +77,19 @@ fn pay(guest: &mut Guest, more: &[&str]) -> Result<Observations> {
     payee.stop()?;
     let ms = paid.took.as_millis();
     Ok(format!("received after {ms} ms, attempts: {}", paid.attempts).into())
+}
+
+/// Pays more than one half of the limit with one tap.
+fn pay_in_parts(guest: &mut Guest) -> Result<Observations> {
+    let (payee, payer) = (guest.start("ravi", "hci0", &[])?, guest.start("mira", "hci1", &[])?);
+    let paid = payer.pay_received(&payee.request("12000")?)?;
+    let shown = payee.row(&paid.id)?.map(|row| (row.state, row.amount_minor, row.parts.len()));
+    ensure!(shown == Some(("received".to_owned(), 1_200_000, 2)), "the payee has {shown:?}");
+    guest.accepted.push(paid.id);
+    payer.stop()?;
+    payee.stop()?;
+    let ms = paid.took.as_millis();
+    Ok(format!("two parts received after {ms} ms, attempts: {}", paid.attempts).into())
 }
 
 /// Checks that the second payer of an already paid request gets a signed refusal. The first pays

@@ -4,7 +4,7 @@
 use super::{Action, Driver};
 use crate::daemon::bluetooth::{Adapter, AdvertisedSession, BleChannels, BleCommand, SyncSummary};
 use crate::daemon::links::Carrier;
-use hundi_engine::{Input, LinkId, LinkKind};
+use hundi_engine::{Engine, Input, LinkId, LinkKind};
 use hundi_ledger::id::Hash;
 use hundi_ledger::sync::TAG_ITEM;
 use hundi_transport_ble as ble;
@@ -48,8 +48,9 @@ impl Driver {
 
     /// Starts a Bluetooth search for the payee once the payment is durable. Returns `false` if
     /// Bluetooth is disabled or the payee has already responded.
-    pub(super) fn pay_nearby(&mut self, session: Session, id: &Hash) -> bool {
-        let offer = self.engine.offer_of(id, &self.overlay);
+    pub(super) fn pay_nearby(&mut self, session: Session, id: &Hash, takes_parts: bool) -> bool {
+        let offer = if takes_parts { Engine::whole_offer_of } else { Engine::offer_of };
+        let offer = offer(&self.engine, id, &self.overlay);
         let first = offer.filter(|_| self.ble_state.is_some());
         let looks = first.is_some();
         let ask = first.map(|first| Action::Bluetooth(BleCommand::Pay { session, first }));
