@@ -271,6 +271,7 @@ impl Wallet {
         if is_newest && header.page == 0 {
             if let Some(news) = &news {
                 self.set_suspended(step, news.suspended_banks.iter().copied().collect());
+                news.lines.iter().for_each(|line| self.close_if_paid(step, replica, line));
             }
             let Correspondence { stored, is_news_due, .. } = &mut self.correspondence;
             (stored.rank, stored.heard_at, *is_news_due) = (header.rank(), step.now(), false);

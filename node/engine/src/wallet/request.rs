@@ -10,6 +10,7 @@ use hundi_ledger::body::Plaintext;
 use hundi_ledger::codec::{List, Text};
 use hundi_ledger::id::{Hash, RequestId};
 use hundi_ledger::limits::MEMO_BYTES_MAX;
+use hundi_ledger::mail::contents::Line;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_ledger::replica::{Replica, Shelf};
@@ -103,6 +104,16 @@ impl Wallet {
             self.refuse_sale(step, replica, &sale, PayeeVerdict::RefusedRequest);
         }
         None
+    }
+
+    /// Withdraws a single-use request that an online payment has paid, so that nobody pays it again.
+    pub(super) fn close_if_paid(&mut self, step: &mut Step<'_>, replica: &Replica, line: &Line) {
+        let paid = line.request.filter(|_| !line.is_outgoing && line.refund_of.is_none());
+        let request = paid.and_then(|id| self.requests.get(&id));
+        // A payer can alter a request's amount.
+        if let Some(request) = request.filter(|it| !it.standing && it.amount <= Some(line.amount)) {
+            self.withdraw(step, replica, &request.id.clone());
+        }
     }
 
     /// Returns whether `id` and `other` are the same entry or parts of the same payment. `sale` is

@@ -8,6 +8,8 @@ use hundi_engine::limits::{MAIL_BYTES_MAX, PARCEL_BYTES_MAX, PUBLISH_ITEMS_MAX};
 use hundi_engine::parcel::{self, FIRST_PART, NO_PART, Parcel};
 use hundi_engine::{Control, Event, Input, LinkId};
 use hundi_ledger::id::AuthorId;
+use hundi_ledger::id::TransferId;
+use hundi_ledger::mail::contents::Line;
 use hundi_ledger::mail::{self, Answer, News, Notice, PAGES_MAX, Request, is_mail};
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::item::Item;
@@ -26,6 +28,7 @@ const SECRET: &str = "the rice was wet";
 struct Desk {
     funds: u64,
     restored_at: u32,
+    lines: Vec<Line>,
     /// Every request that has reached it.
     requests: Vec<Request>,
 }
@@ -35,7 +38,12 @@ impl Desk {
         let page = mail::decode(&world.bank.id(), dispatch).unwrap();
         let key = sealing((1..=u8::MAX).find(|it| author(*it) == page.header.device).unwrap());
         let requests = world.bank.open_dispatch(&page, key).requests;
-        let news = News { lead_days: 21, funds: amount(self.funds), ..News::default() };
+        let news = News {
+            lead_days: 21,
+            funds: amount(self.funds),
+            lines: self.lines.clone(),
+            ..News::default()
+        };
         let decide = |request: &Request| match request {
             Request::Resubmit { .. } => Answer::Decided(Outcome::Settled),
             _ => Answer::Done,
@@ -208,6 +216,30 @@ fn forged_and_cut_notices_change_nothing() {
     exchange_parcel(&mut world, courier, genuine);
     visit_box(&mut world, villager);
     assert_eq!(heard(&world, villager), (Some(900), vec![Answer::Done]));
+}
+
+#[test]
+fn request_paid_online_takes_no_offline_payment() {
+    for (online_minor, expected) in [(40, "refused"), (39, "received")] {
+        let (mut world, mut desk, [gateway, shop, payer]) = apps();
+        let request = world.request(shop, 40);
+        desk.lines.push(Line {
+            id: TransferId([1; 16]),
+            at: world.now(),
+            is_outgoing: false,
+            refund_of: None,
+            request: Some(request.request),
+            other: None,
+            amount: amount(online_minor),
+            name: String::new(),
+            memo: String::new(),
+        });
+        desk.serve(&mut world, shop, gateway);
+        let id = world.pay(payer, &request);
+        world.connect(payer, shop, crate::world::Over::Link);
+        world.run();
+        assert_eq!(world.word(shop, &id), expected);
+    }
 }
 
 #[test]
