@@ -52,6 +52,9 @@ pub struct Balance {
     pub received_verified_minor: u64,
     /// Total received and settled.
     pub received_settled_minor: u64,
+    /// The part of `received_settled_minor` from other banks that cannot be spent yet.
+    #[serde(default)]
+    pub interbank_pending_minor: u64,
 }
 
 /// An active grant: the bank's authorisation to pay offline up to a limit.

@@ -14,7 +14,7 @@ mod payments;
 mod submissions;
 
 pub use funds::requested_recall;
-pub(crate) use history::{find, paid_from_account};
+pub(crate) use history::{find, paid_from_account, with_clearing};
 pub use payments::pay_offline;
 
 use crate::Refusal;

@@ -11,6 +11,7 @@ use core::ops::Range;
 use data_encoding::HEXLOWER;
 use hundi_api::cover::{CoveredHistory, CoveredPayment};
 use hundi_api::mesh::Alerts;
+use hundi_api::payment::StatusReason;
 use hundi_api::wallet::{
     Balance, DecodedRequest, Grant, History, Limit, Link, NewPaymentRequest, Paid, Pay, Payment,
     Recall, Recalled, Refund, Request, Signed, Withdraw, Withdrawn,
@@ -25,6 +26,7 @@ use hundi_ledger::limits::MEMO_BYTES_MAX;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::{Key, Shelf};
+use hundi_ledger::request::PARTS_HINT;
 use hundi_ledger::request::{HINTS_MAX, PaymentRequest, named};
 use hundi_ledger::trust::VerifiedItem;
 
@@ -103,7 +105,18 @@ pub fn balance(engine: &Engine, shelf: &dyn Shelf, now: u32) -> Result<Balance, 
         refunds_promised_minor: balance.refunds_promised.minor(),
         received_verified_minor: balance.received_verified.minor(),
         received_settled_minor: balance.received_settled.minor(),
+        interbank_pending_minor: uncredited_minor(engine, shelf),
     })
+}
+
+/// Returns what other banks have settled for this device, and its own bank has yet to credit.
+fn uncredited_minor(engine: &Engine, shelf: &dyn Shelf) -> u64 {
+    if engine.replica().trust().network().definition().banks.len() < 2 {
+        return 0;
+    }
+    let all = covered_pages(engine, shelf, 0..1).payments.into_iter().filter_map(|it| it.whole);
+    let waiting = all.filter(|it| it.status_reason == Some(StatusReason::Interbank));
+    waiting.map(|it| it.pending_minor).fold(0, u64::saturating_add)
 }
 
 /// Returns how many freezes and double-spend proofs are held at Unix time `now`, and how up to date
@@ -134,7 +147,7 @@ pub(crate) fn covered_pages(
     let firsts = engine.history_in(pages, shelf).into_iter();
     let firsts = firsts.filter(|it| first_part(it) == it.id);
     let rows = firsts.map(|it| covered_row(engine, shelf, &merge_parts(engine, shelf, it)));
-    CoveredHistory { payments: rows.collect(), next: None }
+    CoveredHistory { payments: rows.map(|it| app::with_clearing(engine, it)).collect(), next: None }
 }
 
 /// Counts the unsettled log entries that this device relays for others, as neither payer nor payee.
@@ -160,7 +173,8 @@ pub(crate) fn covered_payment(
     shelf: &dyn Shelf,
     id: &str,
 ) -> Result<CoveredPayment, Refusal> {
-    find(engine, shelf, parse_id(id)?).map(|view| covered_row(engine, shelf, &view))
+    find(engine, shelf, parse_id(id)?)
+        .map(|view| app::with_clearing(engine, covered_row(engine, shelf, &view)))
 }
 
 /// Decodes a payment request for the payer, including whether it is already paid
@@ -254,8 +268,9 @@ pub fn link(engine: &Engine, shelf: &dyn Shelf, request: &PaymentRequest, origin
     // URL's query. Older wallet pages read only the fragment.
     let session = request.hints.iter().find_map(|hint| hint.strip_prefix(BLE_HINT));
     let session = session.map(|session| format!("{BLE_PARAMETER}{session}"));
-    let hints: Vec<_> =
-        box_of(request).map(|name| name.hint()).into_iter().chain(session).collect();
+    let parts = (session.is_some() && request.takes_parts()).then(|| PARTS_HINT.to_owned());
+    let hints = box_of(request).map(|name| name.hint()).into_iter().chain(session).chain(parts);
+    let hints = Vec::from_iter(hints);
     match text {
         None => format!("{origin}/#{}", request.to_uri()),
         Some(text) if hints.is_empty() => format!("{origin}/#{text}"),
@@ -283,13 +298,15 @@ pub fn read_with_session(engine: &Engine, link: &str) -> Result<PaymentRequest, 
     Ok(with_session(read_link(engine, link)?.request, link))
 }
 
-/// Restores the Bluetooth hint that [`link`] moved into the query.
+/// Restores the Bluetooth hints that [`link`] moved into the query.
 fn with_session(mut request: PaymentRequest, link: &str) -> PaymentRequest {
     let mut parameters = link.rsplit(['?', '&', '#']);
     let session = parameters.find_map(|parameter| parameter.strip_prefix(BLE_PARAMETER));
     let hint = session.and_then(|session| Text::new(format!("{BLE_HINT}{session}")).ok());
     if let Some(hint) = hint.filter(|_| request.hints.is_empty()) {
-        request.hints = List::new(vec![hint]).unwrap_or_default();
+        let parts =
+            link.split(['&', '#']).find(|it| *it == PARTS_HINT).and_then(|it| Text::new(it).ok());
+        request.hints = List::new([hint].into_iter().chain(parts).collect()).unwrap_or_default();
     }
     request
 }

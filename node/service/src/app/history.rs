@@ -30,7 +30,7 @@ pub(super) fn list(device: &DeviceView<'_>, query: ListQuery) -> Result<WalletPa
     if query.source != Some(Source::Account) {
         let pages = query.archive.map_or(0..usize::MAX, |it| it..it.saturating_add(1));
         let own = wallet::covered_pages(device.engine, device.shelf, pages).payments;
-        rows.extend(own.into_iter().map(|row| device_row(device, row)));
+        rows.extend(own.into_iter().map(|row| WalletPayment::new(row, None)));
     }
     if query.source != Some(Source::Device) && query.archive.unwrap_or(0) == 0 {
         rows.extend(account_rows(device, lines::mentioning(device.engine, "")));
@@ -140,12 +140,14 @@ fn is_in_parts(request: &str) -> bool {
 }
 
 fn own_row(device: &DeviceView<'_>, id: &str) -> Option<WalletPayment> {
-    wallet::covered_payment(device.engine, device.shelf, id).ok().map(|it| device_row(device, it))
+    wallet::covered_payment(device.engine, device.shelf, id)
+        .ok()
+        .map(|it| WalletPayment::new(it, None))
 }
 
 /// A payment that another bank has settled is pending until this device's bank has credited it.
-fn device_row(device: &DeviceView<'_>, mut row: CoveredPayment) -> WalletPayment {
-    if let Some(whole) = row.whole.as_ref().filter(|_| is_uncredited(device, &row.payment)) {
+pub(crate) fn with_clearing(engine: &Engine, mut row: CoveredPayment) -> CoveredPayment {
+    if let Some(whole) = row.whole.as_ref().filter(|_| is_uncredited(engine, &row.payment)) {
         let id = || row.payment.id.clone();
         let pending = Leg::new(id(), whole.paid_minor, Some(StatusReason::Interbank));
         let unpaid = whole.legs.iter().filter(|it| it.status != PaymentStatus::Succeeded).cloned();
@@ -153,20 +155,18 @@ fn device_row(device: &DeviceView<'_>, mut row: CoveredPayment) -> WalletPayment
         let whole = payment::Payment::new(whole.payment_id.clone(), whole.method, legs);
         (row.status, row.whole) = (Some(whole.payment_status), Some(whole));
     }
-    WalletPayment::new(row, None)
+    row
 }
 
-fn is_uncredited(device: &DeviceView<'_>, payment: &Payment) -> bool {
-    let is_other_bank = |party: &str| {
-        let own = device.engine.own_author().map(|it| it.bank.to_string());
-        party.split('-').next() != own.as_deref()
-    };
-    let is_credited = |id: &String| lines::get(device.engine, id).is_some();
+fn is_uncredited(engine: &Engine, payment: &Payment) -> bool {
+    let Some(own) = engine.own_author().map(|it| it.bank) else { return false };
+    let is_other_bank = |party: &str| party.split('-').next() != Some(&own.to_string());
+    let is_credited = |id: &String| lines::get(engine, id).is_some();
     // The copy of the bank's list is surely complete only as far as it is read again.
     (payment.direction == "in" && payment.state == "settled")
-        && payment.time + lines::REREAD_S > device.now.into()
+        && payment.time + lines::REREAD_S > engine.replica().bank_time(own).into()
         && payment.counterparty.as_deref().is_some_and(is_other_bank)
-        && lines::itemised_after(device.engine).is_some_and(|it| payment.time > it)
+        && lines::itemised_after(engine).is_some_and(|it| payment.time > it)
         && !(is_credited(&payment.id) && payment.parts.iter().all(is_credited))
 }
 
