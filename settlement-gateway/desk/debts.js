@@ -15,6 +15,8 @@ import { money, say, sayMany } from "/desk/words.js";
 /**
  * @typedef {object} Debt
  * @property {string} id
+ * @property {string} cause
+ * @property {string[]} actions
  * @property {string} status
  * @property {string | null} hold_reason
  * @property {string | null} refund_of
@@ -22,6 +24,7 @@ import { money, say, sayMany } from "/desk/words.js";
  * @property {string | null} name
  * @property {string | null} payee_name
  * @property {string} currency
+ * @property {number} amount_minor
  * @property {number} owed_minor
  * @property {number} set_aside_minor
  * @property {string | null} paid_by
@@ -34,13 +37,16 @@ const REFRESH_MS = 20_000;
 const PAGE_MAX = 50;
 const STATUSES = ["held", "collecting", "rejected"];
 
+/** Whether the payee has refused the sale, and owes it back. @param {Debt} it */
+export const isRefused = (it) => it.cause === "refused_sale";
+
 /** @param {Debt} it */
-const parties = (it) => say(it.refund_of ? "debt-refund-parties" : "debt-parties", { payer: it.name ?? short(it.account), payee: it.payee_name ?? say("the-payee") });
+const parties = (it) => say(isRefused(it) ? "debt-refused-parties" : it.refund_of ? "debt-refund-parties" : "debt-parties", { payer: it.name ?? short(it.account), payee: it.payee_name ?? say("the-payee") });
 
 /** @param {Debt} it */
 export const debtState = (it) => [
   it.paid_by && say(`debt-paid-${it.paid_by}`),
-  say(`debt-${it.hold_reason ?? it.status}`),
+  say(isRefused(it) ? `debt-refused-${it.hold_reason ? "held" : it.name ? "short" : "away"}` : `debt-${it.hold_reason ?? it.status}`),
   it.set_aside_minor > 0 && say("debt-set-aside", { sum: money(it.set_aside_minor, it.currency) }),
 ].filter(Boolean).join(". ");
 
@@ -58,21 +64,22 @@ const form = (verb, debts) => to(["do", `debts-${verb}`], { entries: debts.map((
 
 /** @param {{ of: Debt }} props */
 export function DecideDebt({ of }) {
-  const isHeld = of.status === "held";
-  const verbs = Object.entries({ charge: isHeld, pay: !of.paid_by, deny: isHeld && !of.paid_by, "write-off": true }).filter(([, applies]) => applies);
-  return html`<p class="buttons">${verbs.map(([verb]) => html`<${Do} main=${verb === "charge"} href=${form(verb, [of])}>${say(`do-debts-${verb}`)}</${Do}>`)}
+  const lacksPool = of.cause === "unpaid_sale" && !of.refund_of && !of.actions.includes("pay");
+  return html`${lacksPool && html`<p class="soft">${say("debt-pool-short")}</p>`}<p class="buttons">${of.actions.map((verb) => html`<${Do} main=${verb === "charge"} href=${form(verb, [of])}>${say(`do-debts-${verb}`)}</${Do}>`)}
     ${of.case && html`<${Do} href=${to(["reviews", of.case])}>${say("the-review")}</${Do}>`}</p>`;
 }
 
+/** @param {{ of: Debt }} props */
+export const DebtLine = ({ of }) => html`<div><a href=${to(["payments", of.id])}>${money(of.amount_minor, of.currency)}, ${parties(of)}</a> <span class="soft">${debtState(of)}</span></div>`;
+
 /** @param {{ id: string }} props */
-function DebtLine({ id }) {
-  /** @type {Debt | undefined} */
-  const it = useData(at(["debts", id])).data;
-  return html`<div><a href=${to(["payments", id])}>${it ? `${unpaid(it)}, ${parties(it)}` : short(id)}</a> ${it && html`<span class="soft">${debtState(it)}</span>`}</div>`;
+function NamedDebt({ id }) {
+  const { data, problem } = useData(at(["debts", id]));
+  return data && !problem ? html`<${DebtLine} of=${data} />` : html`<div><a href=${to(["payments", id])}>${short(id)}</a></div>`;
 }
 
 /** Describes the payments that a change request decides. @param {{ ids: string | string[] }} props */
-export const DebtLines = ({ ids }) => (Array.isArray(ids) ? ids : ids.split(";")).map((id) => html`<${DebtLine} key=${id} id=${id} />`);
+export const DebtLines = ({ ids }) => (Array.isArray(ids) ? ids : ids.split(";")).map((id) => html`<${NamedDebt} key=${id} id=${id} />`);
 
 /** @param {{ place: Place }} props */
 export function DebtList({ place }) {
@@ -82,6 +89,7 @@ export function DebtList({ place }) {
   /** @type {{ name: string, kind?: string, show: (it: Debt) => unknown }[]} */
   const columns = [
     { name: say("payment"), kind: "main", show: parties },
+    { name: say("field-amount_minor"), kind: "sum", show: (it) => money(it.amount_minor, it.currency) },
     { name: say("debt-unpaid"), kind: "sum", show: unpaid },
     { name: say("debt-age"), show: age },
     { name: say("state"), kind: "wide", show: debtState },

@@ -26,6 +26,16 @@ function fate({ provisional, outcome, got_minor: got }) {
   return say(got > 0 ? "paid-for-now" : "not-paid-yet");
 }
 
+const isOpen = ({ outcome }) => !outcome || outcome === "contested";
+
+/** Joins the parts of each sale. Its first open part stands for it. */
+function sales(payees) {
+  return [...new Set(payees.map((it) => it.payment_id))].map((id) => {
+    const parts = payees.filter((it) => it.payment_id === id);
+    return { ...(parts.find(isOpen) ?? parts[0]), id, amount_minor: parts[0].total_minor, got_minor: parts.reduce((sum, it) => sum + it.got_minor, 0) };
+  });
+}
+
 /** Shows `choose` beside every payment that can still be denied, and marks those in `denied`. */
 export function Case({ review, denied = [], choose }) {
   const { currency, evidence = [] } = review;
@@ -37,7 +47,6 @@ export function Case({ review, denied = [], choose }) {
       [say("total"), money(it.total_minor, currency)],
       [say("payment"), html`<a href=${to(["payments", it.entry])}>${short(it.entry)}</a>`],
     ]} /></section>`;
-  const isOpen = ({ outcome }) => !outcome || outcome === "contested";
   const deny = ({ entry }) => html`<label class="tick"><input type="checkbox" checked=${denied.includes(entry)} onChange=${(it) => choose(entry, it.target.checked)} />${say("deny-this")}</label>`;
   const columns = [
     { name: say("with-whom"), kind: "main", show: (it) => (it.account ? html`<${Customer} account=${it.account} />` : payeeOf(it)) },
@@ -50,7 +59,7 @@ export function Case({ review, denied = [], choose }) {
       : denied.length > 0 && { name: say("deny"), show: (it) => denied.includes(it.entry) && html`<b class="wrong">${say("denied")}</b>` },
   ].filter(Boolean);
   return html`${evidence.length === 2 && html`<div class="pair">${evidence.map(header)}</div><p class="note">${contradiction(evidence, currency)}</p>`}
-    <h2>${say("payees")}</h2><${Table} label=${say("payees")} rows=${review.payees.map((it) => ({ ...it, id: it.entry }))} columns=${columns} empty=${say("no-payees")} />`;
+    <h2>${say("payees")}</h2><${Table} label=${say("payees")} rows=${sales(review.payees)} columns=${columns} empty=${say("no-payees")} />`;
 }
 
 /** The same where a colleague has to judge it. */

@@ -8,7 +8,7 @@ import { useSettled } from "/desk/find.js";
 import { Moment, Problem, given } from "/desk/parts.js";
 import { ExternalStatus, useExternalStatuses } from "/desk/rails/payments.js";
 import { refine } from "/desk/route.js";
-import { Standing, reviewed } from "/desk/standing.js";
+import { Standing, reviewed, standingOf } from "/desk/standing.js";
 import { Parts, Table } from "/desk/table.js";
 import { addDays, begins, today, weekday } from "/desk/when.js";
 import { money, readSum, say } from "/desk/words.js";
@@ -38,7 +38,7 @@ export function Payments({ owner, place }) {
   useEffect(() => { if (amount !== (place.query.amount ?? "")) look({}); }, [amount]);
   const { minor, wrong } = read(amount, currency);
   const times = day && { from: begins(day), to: begins(addDays(day, 1)) - 1 };
-  const asked = useData(wrong ? null : at(["accounts", account, "payments"], { amount_minor: minor, ...times, after: before, limit: LIMIT }), EVERY_MS);
+  const asked = useData(wrong ? null : at(["accounts", account, "payments"], { whole: true, amount_minor: minor, ...times, after: before, limit: LIMIT }), EVERY_MS);
   const whom = ({ direction, other, other_name: name, kind, by_bank: byBank }) => html`<span class="soft">${say(`way-${direction}`)}</span> ${name ?? say(other ? "other-bank" : "not-known-yet")}
     ${kind === "refund" && html` <span class="soft">· ${say("refund")}</span>`}${byBank && html` <span class="soft">· ${say("line-by-bank")}</span>`}`;
   // The payee has never had what returns of a held payment.
@@ -49,11 +49,11 @@ export function Payments({ owner, place }) {
     { name: say("with-whom"), kind: "main", show: (it) => (hasReturned(it) ? say("returned-by-bank") : whom(it)) },
     { name: say("field-amount_minor"), kind: "sum", show: (it) => `${it.direction === "out" ? "− " : "+ "}${money(it.amount_minor, currency)}` },
     { name: say("note"), kind: "wide", show: (it) => it.memo },
-    { name: say("how-far"), kind: "wide", show: (it) => external.has(it.id) ? html`<${ExternalStatus} status=${external.get(it.id)} />` : html`<${Standing} of=${it.direction === "out" ? reviewed(it.held_until ? "held" : it.review) ?? it.standing : it.standing} />` },
+    { name: say("how-far"), kind: "wide", show: (it) => external.has(it.id) ? html`<${ExternalStatus} status=${external.get(it.id)} />` : html`<${Standing} of=${it.direction === "out" ? reviewed(it.held_until ? "held" : it.review) ?? standingOf(it) : standingOf(it)} />` },
   ];
   const isFiltered = minor !== undefined || day;
   const isNone = isFiltered && asked.data?.payments.length === 0;
-  const others = useData(isNone ? at(["accounts", account, "payments"], { amount_minor: day ? minor : undefined, limit: OTHERS }) : null).data?.payments ?? [];
+  const others = useData(isNone ? at(["accounts", account, "payments"], { whole: true, amount_minor: day ? minor : undefined, limit: OTHERS }) : null).data?.payments ?? [];
   const wanted = [minor !== undefined && money(minor, currency), day && weekday(day)].filter(Boolean).join(", ");
   const all = () => {
     setText("");
@@ -77,5 +77,5 @@ export function Payments({ owner, place }) {
         ${isFiltered && html`<${Press} act=${all}>${say("all-payments")}</${Press}>`}</p>
     </${Filter}>
     <${Problem} text=${wrong} />
-    ${!wrong && given(asked, (found) => (found.payments.length ? list(found) : none))}`;
+    ${!wrong && given(asked, (found) => (found.payments.length || found.next ? list(found) : none))}`;
 }

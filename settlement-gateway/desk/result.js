@@ -5,6 +5,7 @@ import { at, to } from "/desk/address.js";
 import { ask } from "/desk/api.js";
 import { Cleared, SaveFor } from "/desk/clearings.js";
 import { forget, useData } from "/desk/data.js";
+import { Effects } from "/desk/effects.js";
 import { Parts } from "/desk/facts.js";
 import { Holds, useLimited } from "/desk/guardians.js";
 import { Handed } from "/desk/handed.js";
@@ -108,7 +109,7 @@ export function Result({ deed: first, changed, again }) {
   return html`<section class="result">
       <p class="seal ${isBound ? "bound" : deed.status}" aria-hidden="true">${isBound ? "!" : MARKS[deed.status]}</p>
       <div><h2 ref=${outcome} tabindex="-1">${say(isBound ? "result-bound" : `result-${deed.status}`)}</h2>${limited && html`<${Holds} device=${limited} />`}
-        <${Parts} kind=${kind} parts=${{ account: owner?.account, ...parts }} owner=${owner} usual=${deed.currency} /><p class="soft">${deed.reason}</p>
+        <${Parts} kind=${kind} parts=${{ account: owner?.account, ...parts }} owner=${owner} usual=${deed.currency} /><${Effects} of=${deed.effects} status=${deed.status} /><p class="soft">${deed.reason}</p>
         ${deed.status === "waits" && html`<p>${say("waits-here")}</p>`}
         ${deed.second_name && html`<p>${say(deed.status === "declined" ? "declined-by" : "agreed-by", { name: deed.second_name })}${deed.second_reason && `: ${deed.second_reason}`}</p>`}
         ${deed.status === "refused" && html`<${Problem} text=${deed.problem?.detail} />`}

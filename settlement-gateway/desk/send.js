@@ -5,6 +5,7 @@ import { at, to } from "/desk/address.js";
 import { ask } from "/desk/api.js";
 import { useLimits } from "/desk/currency-limits.js";
 import { forget } from "/desk/data.js";
+import { Effects } from "/desk/effects.js";
 import { Press } from "/desk/filter.js";
 import { Do, Problem } from "/desk/parts.js";
 import { Reason } from "/desk/reason.js";
@@ -15,19 +16,19 @@ import { useSending } from "/login/drafts.js";
 /** For how long nobody has typed when the gateway is asked about a form, milliseconds. */
 const PAUSE_MS = 150;
 
-/** Why a request would wait for a colleague, as the gateway judges it; nothing if it would not, or nobody knows. */
-function useWaits(request) {
-  const [waits, setWaits] = useState(null);
+/** Whether a request would wait for a colleague, what it would do, and why it would fail, as far as the gateway knows. */
+function useCheck(request) {
+  const [checked, setChecked] = useState({});
   useEffect(() => {
     let isWanted = true;
-    const hear = ({ waits }) => isWanted && setWaits(waits);
+    const hear = ({ waits, effects, problem }) => isWanted && setChecked({ waits, effects, problem });
     const timer = setTimeout(() => ask(at(["change-requests", "check"]), request).then(hear, hear), PAUSE_MS);
     return () => {
       isWanted = false;
       clearTimeout(timer);
     };
   }, [JSON.stringify(request)]);
-  return waits;
+  return checked;
 }
 
 /**
@@ -40,7 +41,7 @@ export function Sending({ kind, reasons = kind, draft, asks, write = () => asks,
   const [problem, setProblem] = useState("");
   const [wrong, setWrong] = useState("");
   const { send, refused, isBusy, isUnclear } = useSending(draft, (sent) => ask(at(["change-requests"]), sent));
-  const waits = useWaits(asks);
+  const { waits, effects, problem: foreseen } = useCheck(asks);
   const threshold = useLimits(currency)?.currencies[currency]?.[me.role === "teller" ? "teller_alone_up_to_minor" : "second_person_above_minor"];
   const compose = () => {
     const written = write();
@@ -70,6 +71,7 @@ export function Sending({ kind, reasons = kind, draft, asks, write = () => asks,
   // The buttons stay where they are when the gateway has judged.
   return html`<form onSubmit=${submit} noValidate>
     <fieldset class="plain" disabled=${Boolean(typed.sent)}>${children}
+      ${Object.keys(sums).length === 0 && html`<${Effects} of=${effects} />${foreseen?.status === 409 && !problem && !refused && html`<p class="note doubt">${foreseen.detail}</p>`}`}
       <${Reason} kind=${reasons} value=${typed.why} wrong=${wrong} change=${(why) => type({ why })} /></fieldset>
     <${Problem} text=${[problem, refused?.message, isUnclear && say("no-answer-yet")].filter(Boolean).join(" ")} />
     <p class="buttons"><button class="do">${button}</button>

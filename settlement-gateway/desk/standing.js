@@ -12,6 +12,9 @@ export const isReviewed = (standing) => standing === "contested" || standing ===
 /** The standing of a payment that was held for a review, unless it was paid. */
 export const reviewed = (state) => (state === "held" ? state : state && state !== "released" ? "unreleased" : undefined);
 
+/** The standing of an offline payment. One that staff have denied has the outcome of any other that no limit covers. */
+export const standingOf = ({ standing, status_reason: reason }) => (reason === "declined" && standing.startsWith("rejected") ? "rejected_denied" : standing);
+
 /** Whether something is still to come. */
 export const isOpen = (standing) => standing !== "settled" && standing in MARKS;
 

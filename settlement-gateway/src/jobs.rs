@@ -17,7 +17,7 @@ use hundi_gateway_commerce::orders;
 use hundi_gateway_external::{external, interbank};
 use hundi_gateway_operations::{events, reports, system};
 use hundi_gateway_payments::payments::sweeps;
-use hundi_gateway_payments::{accounts, risk};
+use hundi_gateway_payments::risk;
 use hundi_gateway_service::safety::{erasure, projection};
 use hundi_gateway_service::{Service, posting};
 use std::sync::Arc;
@@ -34,7 +34,6 @@ pub(crate) fn spawn_all(jobs: &mut JoinSet<()>, app: &Arc<Service>) {
     jobs.spawn(mail::run(Arc::clone(app)));
     jobs.spawn(mesh_access::run(Arc::clone(app)));
     jobs.spawn(offline_policies::run(Arc::clone(app)));
-    jobs.spawn(accounts::cash_debts::run(Arc::clone(app)));
     jobs.spawn(system::restores::run(Arc::clone(app)));
     jobs.spawn(expiry::run(Arc::clone(app)));
     jobs.spawn(sweeps::run(Arc::clone(app)));

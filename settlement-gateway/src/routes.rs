@@ -16,7 +16,7 @@ use hundi_gateway_operations::reports::{
 };
 use hundi_gateway_operations::system::{clock, crashes, doctor, restores, resume, status};
 use hundi_gateway_payments::accounts::{
-    balance_history, day_close, manage, receipts, tills, trial_balance,
+    balance_history, day_close, debts, manage, receipts, tills, trial_balance,
 };
 use hundi_gateway_payments::offline::{
     clearing, covers, double_spends, exposure, grants, imports, integrity, late_payments,
@@ -51,6 +51,7 @@ pub(crate) static ADMIN_COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
                 day_close::commands(),
                 balance_history::commands(),
                 receipts::commands(),
+                debts::commands(),
                 tills::commands(),
                 trial_balance::commands(),
             ],

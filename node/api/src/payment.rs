@@ -104,7 +104,8 @@ pub enum Method {
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[cfg_attr(feature = "describe", schema(as = PaymentLeg))]
 pub struct Leg {
-    /// The ID of its entry or transfer. One that is partly paid has several legs.
+    /// The ID of its entry or transfer. One that is partly paid has several legs. Empty for the
+    /// parts that have not reached the bank.
     pub id: String,
     /// The amount, in minor units.
     pub amount_minor: u64,

@@ -36,6 +36,7 @@ struct AccountResponse {
     #[serde(flatten)]
     account: Account,
     interbank_pending_minor: Option<u64>,
+    owed_minor: Option<u64>,
     late_owed_minor: Option<u64>,
     late_due_minor: Option<u64>,
 }
@@ -75,8 +76,8 @@ pub(super) fn account(home: &Home, bank: Option<&str>) -> Result<Report, Failure
     let unheard = wallet.map_or(0, |it: WalletBalance| it.unreported_minor);
     let notes = [
         (
-            response.late_owed_minor.unwrap_or(0).saturating_add(unheard),
-            "is owed for your offline payments and cannot be spent",
+            response.owed_minor.or(response.late_owed_minor).unwrap_or(0).saturating_add(unheard),
+            "is owed by you and cannot be spent",
         ),
         (response.late_due_minor.unwrap_or(0), "is owed to you for offline sales"),
         (response.interbank_pending_minor.unwrap_or(0), PENDING),

@@ -41,6 +41,7 @@ use hundi_service::money::plain_digit;
 use hundi_statement::Language;
 use jiff::ToSpan;
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use std::cmp::Reverse;
 use utoipa::IntoParams;
 
@@ -59,7 +60,8 @@ pub fn commands() -> Vec<Command> {
         )
         .scopes(MANAGE_FUNDS)
         .audited()
-        .with_approval_policy(|app, _, sheet, _| Box::pin(cancel::approval_policy(app, sheet))),
+        .with_approval_policy(|app, _, sheet, _| Box::pin(cancel::approval_policy(app, sheet)))
+        .with_preview(|call, _: IgnoredAny| cancel::preview(call, false)),
         act(
             Reviewer,
             "/v1/vouchers/{id}/stop",
@@ -67,7 +69,8 @@ pub fn commands() -> Vec<Command> {
             cancel::void_by_staff,
         )
         .audited()
-        .requires_approval(),
+        .requires_approval()
+        .with_preview(|call, _: IgnoredAny| cancel::preview(call, true)),
         // Printing and redeeming carry secret voucher codes, so they skip the change-request
         // workflow, which would copy the codes into the audit log.
         change(

@@ -11,6 +11,7 @@ use hundi_gateway_service::current_customer::{self, CurrentCustomer, Customer};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::idempotency::replay::KeyedRequest;
 use hundi_gateway_service::idempotency::{credential, customer_scope};
+use hundi_gateway_service::posting::references;
 use hundi_gateway_service::rbac::Principal;
 use hundi_gateway_service::{Service, audit_log, random};
 use hundi_gateway_storage::db::integrations::Key;
@@ -103,9 +104,17 @@ impl Client {
         self.idempotency.as_ref().map(keyed).transpose()
     }
 
-    /// Returns the ID of the payment that this request makes: the same for a retry with its
-    /// `Idempotency-Key` and input, otherwise random.
-    pub fn reference(&self, input: &Value) -> Result<[u8; 16], Problem> {
+    /// Returns the ID of the payment that this request makes: the same for any request with its path
+    /// and `Idempotency-Key`, or random without a key.
+    pub async fn reference(&self, input: &Value) -> Result<[u8; 16], Problem> {
+        match self.keyed(input)? {
+            Some(it) => references::earlier_or(&self.app, it.id, [it.fingerprint]).await,
+            None => random(),
+        }
+    }
+
+    /// Returns an ID that only an identical retry shares.
+    pub fn fingerprint(&self, input: &Value) -> Result<[u8; 16], Problem> {
         self.keyed(input)?.map_or_else(random, |it| Ok(it.fingerprint))
     }
 

@@ -7,6 +7,7 @@ use hundi_gateway_service::Service;
 use hundi_gateway_service::command::{Caller, Command};
 use hundi_gateway_service::current_customer::{Call, CurrentCustomer};
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::idempotency::keyed;
 use hundi_gateway_types::base::id::{ExternalPaymentId, OperationId};
 use hundi_gateway_types::dto::external::ExternalPayment;
 use serde::de::DeserializeOwned;
@@ -65,7 +66,14 @@ pub async fn pay_quote(
     // On a retry, resubmit the original quote. That moves no money, but creates a deposit's
     // checkout URL if it is still missing.
     let quote = match external::executed_quote(app, ExternalPaymentId(id)).await? {
-        Some(executed) => executed.into(),
+        Some(executed) => {
+            if let (Ok(fresh), Some(first)) =
+                (quote.await, external::find(app, ExternalPaymentId(id)).await?)
+            {
+                check_same(&serde_json::json!(first), &fresh)?;
+            }
+            executed.into()
+        }
         None => quote.await?["id"].take(),
     };
     let body = serde_json::json!({ "quote": quote });
@@ -74,4 +82,15 @@ pub async fn pay_quote(
     // quote.
     let missing = || refusal.unwrap_or_else(|| Problem::internal("a recorded payment is missing"));
     external::find(app, ExternalPaymentId(id)).await?.ok_or_else(missing)
+}
+
+/// Fails if a retry's quote is for other parties or another amount than the original payment. One of
+/// the two amounts may have changed with a fee or rate.
+fn check_same(original: &Value, quote: &Value) -> Result<(), Problem> {
+    let is_same = |field: &str| original[field] == quote[field];
+    let amount = ("amount", is_same("amount_minor") || is_same("receive_minor"));
+    // A restore may have lost the payee's details.
+    let to = ["to_detail", "to_name"].iter().all(|it| is_same(it) || original[it] == "");
+    let fields = [("to", to), ("from", is_same("account")), amount];
+    keyed::compare("payment", original["id"].as_str().unwrap_or_default(), &fields)
 }

@@ -3,6 +3,7 @@
 import { html } from "/page/vendor/preact.js";
 import { at, to } from "/desk/address.js";
 import { useData } from "/desk/data.js";
+import { DebtLine } from "/desk/debts.js";
 import { Details, useDetails } from "/desk/details.js";
 import { Devices } from "/desk/devices.js";
 import { apart } from "/desk/find.js";
@@ -35,12 +36,12 @@ function Deeds({ owner, paused }) {
   const guardian = html`<${GuardianDeeds} owner=${owner} />`;
   const debts = useData(owner.owes_minor > 0 ? at(["cash-debts"], { account }) : null, EVERY_MS).data?.debts ?? [];
   const receivables = useData(owner.owes_minor > 0 ? at(["receivables"], { account }) : null, EVERY_MS).data?.receivables ?? [];
-  const hasOtherDebt = owner.owes_minor > [...debts, ...receivables].reduce((sum, it) => sum + it.owed_minor, 0);
-  const owed = html`<${CashDebts} debts=${debts} />${receivables.map((it) => html`<p class="note doubt" key=${it.id}>
+  const sales = useData(owner.owes_minor > 0 ? at(["debts"], { account }) : null, EVERY_MS).data?.debts.filter((it) => it.account === account) ?? [];
+  const owed = html`${sales.length > 0 && html`<div class="note doubt"><p><b>${say("debts")}</b></p>${sales.map((it) => html`<${DebtLine} key=${it.id} of=${it} />`)}</div>`}<${CashDebts} debts=${debts} />${receivables.map((it) => html`<p class="note doubt" key=${it.id}>
     ${say("external-debt", { name, sum: money(it.owed_minor, it.currency) })} <a href=${to(["external", it.id])}>${say("field-external")}</a></p>`)}`;
   if (isHouse(account)) return html`<p class="note">${say("about-house")}</p><p class="buttons">${button("accounts-fund")}${button("withdraw")}${button("transfer")}</p>`;
   if (closed) return html`${owed}<p class="note">${say("account-closed")} <${Moment} at=${closed} /></p><p class="buttons">${guardian}</p>`;
-  return html`${owed}<div class="buttons">${button("accounts-fund")}${button("withdraw")}${button("transfer")}${hasOtherDebt && [button("recover"), button("write_off")]}
+  return html`${owed}<div class="buttons">${button("accounts-fund")}${button("withdraw")}${button("transfer")}${owner.guarantee_owed_minor > 0 && [button("recover"), button("write_off")]}
     <details class="more"><summary>${say("more-deeds")}</summary><p class="buttons">${button("accounts-name", { name })}${button("accounts-links")}${button("accounts-close")}${button(shop ? "accounts-uncheck" : "accounts-check")}${guardian}
       ${!paused && button("accounts-pause")}<${Do} href=${to(["journal"], { account, from: `${today().slice(0, 7)}-01`, to: today() })}>${say("in-journal")}</${Do}></p></details></div>`;
 }

@@ -5,6 +5,7 @@ import { at } from "/desk/address.js";
 import { ask } from "/desk/api.js";
 import { forget, useData, useDraft } from "/desk/data.js";
 import { doubt, sumsOf } from "/desk/doubts.js";
+import { Effects } from "/desk/effects.js";
 import { Evidence } from "/desk/evidence.js";
 import { Parts, deedName, programOf } from "/desk/facts.js";
 import { Doubts } from "/desk/holders.js";
@@ -52,6 +53,7 @@ function Whole({ deed, me, changed }) {
   const isReview = kind === "cases-close";
   return html`<div class="beside"><div>
       <${Parts} kind=${kind} parts=${{ account: owner?.account, ...parts }} owner=${owner} usual=${deed.currency} />
+      <${Effects} of=${deed.effects} status=${deed.status} />
       ${kind === "tills-close" && deed.answer && html`<p><${Difference} till=${deed.answer} /></p>`}
       ${(parts.program ?? parts.webhook) && programOf(deed) && html`<p><b>${programOf(deed)}</b></p>`}
       ${doubted && html`<p class="note doubt">${doubted.text}</p>`}

@@ -3,13 +3,13 @@
 import { html } from "/page/vendor/preact.js";
 import { at, to } from "/desk/address.js";
 import { useData } from "/desk/data.js";
-import { DecideDebt, debtState, unpaid } from "/desk/debts.js";
+import { DecideDebt, debtState, isRefused, unpaid } from "/desk/debts.js";
 import { Customer, useOwner } from "/desk/owner.js";
 import { Do, Exact, Facts, Moment, Title, given } from "/desk/parts.js";
 import { OnPhones } from "/desk/phones.js";
 import { ExternalPayment } from "/desk/rails/payments.js";
 import { isHouse } from "/desk/rails/state.js";
-import { Standing, isOpen, isReviewed, reviewed, told } from "/desk/standing.js";
+import { Standing, isOpen, isReviewed, reviewed, standingOf, told } from "/desk/standing.js";
 import { dateOf, weekday } from "/desk/when.js";
 import { money, say } from "/desk/words.js";
 
@@ -55,39 +55,43 @@ function Online({ place }) {
       ]} />${!unpaid && !isWithBank && html`<${Dispute} id=${paid.id} sides=${[payer, { account: paid.to, name: paid.to_name }]} />`}`)}`;
 }
 
+/** The part that tells how a whole payment stands: the first that is not paid. */
+const decisivePart = (paid, id) => paid?.legs?.find((it) => it.id && it.status !== "succeeded")?.id ?? paid?.legs?.find((it) => it.id)?.id ?? id;
+
 function Signed({ place }) {
   const [, id = ""] = place.path;
-  const asked = useData(at(["entries", id]), EVERY_MS);
-  const entry = asked.data;
   const whole = useData(at(["payments", id]), EVERY_MS);
+  const asked = useData(whole.data || whole.problem ? at(["entries", decisivePart(whole.data, id)]) : null, EVERY_MS);
+  const entry = asked.data;
   const sender = useData(entry ? at(["grants", entry.author]) : null);
   const device = sender.data;
   const payer = useOwner({ account: device?.account }).data;
   const payee = useOwner({ author: entry?.payee });
-  const isContested = entry?.standing === "contested";
-  const debts = useData(device ? at(["debts"], { account: device.account }) : null, EVERY_MS).data?.debts;
-  const debt = useData(isContested ? at(["debts", id]) : null, EVERY_MS);
-  const payout = debts?.find((it) => it.id === id && it.paid_by);
+  const debt = useData(at(["debts", id]), EVERY_MS);
   // Whoever is answered at once is answered right.
-  const isKnown = payer && (!entry.payee || payee.data || payee.isStranger) && (!isContested || debt.data || debt.problem);
-  const sum = entry && device && money(entry.sum_minor, device.currency);
-  if (asked.problem?.status === 404 && whole.problem?.status !== 404) return given(whole, (paid) => html`<${Cleared} paid=${paid} />`);
+  const isKnown = payer && (!entry.payee || payee.data || payee.isStranger) && (debt.data || debt.problem);
+  const owed = debt.problem ? undefined : debt.data;
+  const sum = entry && device && money(whole.data?.total_minor ?? entry.sum_minor, device.currency);
+  if (asked.problem?.status === 404 && whole.problem?.status !== 404) return given(whole, (paid) => html`<${Cleared} paid=${paid} debt=${owed} />`);
   return html`<${Title} text=${sum ? say("payment-of", { sum }) : say("payment")} />
-    ${given(asked, () => given(sender, () => isKnown && html`<${Answer} entry=${entry} whole=${whole.data} debt=${isContested && debt.data} payout=${payout} device=${device} payer=${payer} payee=${payee.data} caller=${place.query.caller} />`))}`;
+    ${given(asked, () => given(sender, () => isKnown && html`<${Answer} entry=${entry} whole=${whole.data} owed=${owed} device=${device} payer=${payer} payee=${payee.data} caller=${place.query.caller} />`))}`;
 }
+
+/** What is owed for a sale that has settled, and the decisions on it. */
+const StillOwed = ({ of }) => of && html`<p>${say(isRefused(of) ? "next-owed-back" : "next-paid-out", { unpaid: unpaid(of), why: debtState(of) })}</p><${DecideDebt} of=${of} />`;
 
 /** The facts of the whole payment, if `paid` is one of several parts or is only partly paid. */
 const wholeFacts = (paid) => (paid?.legs ? [
-  [say("whole-payment"), money(paid.total_minor, paid.currency)],
   ...["paid", "pending", "unpaid"].map((it) => [say(`whole-${it}`), paid[`${it}_minor`] > 0 && money(paid[`${it}_minor`], paid.currency)]),
 ] : []);
 
 /** An offline payment that another bank has cleared. Only that bank holds its entry. */
-function Cleared({ paid }) {
+function Cleared({ paid, debt }) {
   const sum = (minor) => money(minor, paid.currency);
-  return html`<${Title} text=${say(paid.refund_id ? "refund-of" : "payment-of", { sum: sum(paid.amount_minor) })} />
+  return html`<${Title} text=${say(paid.refund_id ? "refund-of" : "payment-of", { sum: sum(paid.total_minor) })} />
     <p class="where"><${Standing} of=${paid.standing} /></p>
     <p class="lead">${say(`cleared-${paid.standing}`, { bank: paid.from })}</p>
+    <${StillOwed} of=${debt} />
     <${Facts} of=${[
       [say("from"), paid.from],
       [say("to"), paid.to.length === ONLINE ? html`<${Customer} account=${paid.to} />` : say("the-payee")],
@@ -99,38 +103,40 @@ function Cleared({ paid }) {
     ]} />`;
 }
 
-function Answer({ entry, whole, debt, payout, device, payer, payee, caller }) {
-  const standing = debt ? (debt.hold_reason ? "owed_held" : "owed") : entry.standing;
+function Answer({ entry, whole, owed, device, payer, payee, caller }) {
+  const debt = owed?.cause === "unpaid_sale" && owed;
+  const isMissing = entry.standing === "settled" && whole?.pending_minor > 0 && whole.legs?.some((it) => !it.id);
+  const standing = debt ? (debt.hold_reason ? "owed_held" : "owed") : isMissing ? "header_only" : standingOf({ ...whole, standing: entry.standing });
   const until = device.grants.find(({ serial }) => serial === entry.serial)?.claim_until;
   const names = { payer: payer?.name ?? say("the-payer"), payee: payee?.name ?? say("the-payee") };
   const parts = { ...names, unpaid: debt && unpaid(debt), why: debt && debtState(debt), day: until ? weekday(dateOf(until)) : say("end-of-claims"), last: until ? weekday(dateOf(until + RECEIPTS_S)) : say("end-of-claims") };
   const isAway = standing === "settled" && !payee;
   // The bank had paid before it heard that the payee's phone has refused it.
   const isOdd = entry.refused && standing === "settled";
-  const isRefused = entry.refused && standing === "returned";
-  const case_ = isOdd ? "refused" : isAway ? "away" : isRefused ? "returned_refused" : standing;
+  const isReturned = entry.refused && standing === "returned";
+  const case_ = isOdd ? "refused" : isAway ? "away" : isReturned ? "returned_refused" : standing;
   const card = (side, account) => html`<section class="card tell"><h2>${say("tell", { name: names[side] })}</h2><p>${told(`tell-${side}`, case_, parts)}</p>
     ${account && html`<p><a href=${to(["customers", account])}>${say("open-account", { name: names[side] })}</a></p>`}</section>`;
   const cards = [card("payer", payer?.account), card("payee", payee?.account)];
+  const refunded = whole?.total_returned_minor ?? entry.refunded_minor;
+  const id = whole?.refund_id ?? whole?.payment_id ?? entry.id;
   const isPayee = caller && payee?.account === caller;
   return html`<p class="where"><${Standing} of=${standing} /></p>
     <p class="lead">${told("where", case_, parts)}</p>
     <div class="pair">${isPayee ? cards.reverse() : cards}</div>
     ${!debt && html`<${OnPhones} entry=${entry} />`}
     <section class="card"><h2>${say("comes-next")}</h2><p>${told("next", case_, parts)}</p>
-      ${payout && html`<p>${say("next-paid-out", { unpaid: unpaid(payout), why: debtState(payout) })}</p>`}
-      ${(debt || payout) && html`<${DecideDebt} of=${debt || payout} />`}
-      ${isReviewed(standing) && html`<p><${Do} href=${to(["reviews", entry.author])}>${say("the-review")}</${Do}></p>`}
-      ${isOdd && payer && payee && html`<p><${Do} href=${to(["do", "transfer"], { account: payee.account })}>${say("deed-transfer")}</${Do}></p>`}</section>
+      ${debt ? html`<${DecideDebt} of=${debt} />` : html`<${StillOwed} of=${owed} />`}
+      ${isReviewed(standing) && html`<p><${Do} href=${to(["reviews", entry.author])}>${say("the-review")}</${Do}></p>`}</section>
     <${Facts} of=${[
       [say("from"), payer ? html`<${Customer} account=${payer.account} />` : names.payer],
       [say("to"), payee ? html`<${Customer} account=${payee.account} />` : names.payee],
       [say("signed"), html`<${Moment} at=${entry.created_at} />`],
       ...wholeFacts(whole),
       [say("claims-until"), isOpen(standing) && until && html`<${Moment} at=${until} />`],
-      [say("refunded"), entry.refunded_minor > 0 && money(entry.refunded_minor, device.currency)],
+      [say("refunded"), refunded > 0 && money(refunded, device.currency)],
       [say("original"), entry.original && html`<a href=${to(["payments", entry.original])}>${say("the-original")}</a>`],
       [say("from-device"), html`<a href=${to(["devices", entry.author])}><${Exact} text=${entry.author} /></a>`],
-      [say("payment-id"), html`<${Exact} text=${entry.id} copies />`],
-    ]} /><${Dispute} id=${entry.id} sides=${[payer, payee]} />`;
+      [say("payment-id"), html`<${Exact} text=${id} copies />`],
+    ]} /><${Dispute} id=${id} sides=${[payer, payee]} />`;
 }

@@ -27,6 +27,7 @@ pub mod savings;
 pub mod worker;
 
 use crate::interbank::Interbank;
+pub use books::receivables::unstated_debts;
 use data_encoding::HEXLOWER;
 use hundi_gateway_service::access::{MANAGE_FUNDS, RateClass};
 use hundi_gateway_service::command::{
@@ -35,6 +36,7 @@ use hundi_gateway_service::command::{
 use hundi_gateway_service::current_customer::AccessLevel::Authenticated;
 use hundi_gateway_service::current_customer::CurrentCustomer;
 use hundi_gateway_service::error::Problem;
+
 use hundi_gateway_service::idempotency::IdempotencyScope;
 use hundi_gateway_service::paging::key_before;
 use hundi_gateway_service::posting::versioned;
@@ -48,6 +50,7 @@ use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::base::id::ExternalPaymentId;
 use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_gateway_types::dto::bookings::{BookingKind, ExternalPaymentStep};
+use hundi_gateway_types::dto::effects::{BANK, Effect, EffectKind, PROVIDER};
 use hundi_gateway_types::dto::external::{
     Attempt, ExternalPayment, ExternalPaymentFilter, ExternalPayments, Reason, Resolution, Status,
     Terms,
@@ -103,7 +106,8 @@ pub fn admin_commands() -> Vec<Command> {
             .without_change_request(),
         change(Admin, "/v1/external-payments/{id}/resolve", "Decide an unknown outcome", resolve)
             .audited()
-            .requires_approval(),
+            .requires_approval()
+            .with_preview(preview_resolution),
     ];
     all.extend(readers().into_iter().chain(rails::commands()).chain(rates::commands()));
     all.extend(accounts::commands().into_iter().chain(savings::links::commands()));
@@ -116,7 +120,6 @@ pub async fn run(app: Arc<Service>) {
     let app = || Arc::clone(&app);
     tokio::join!(
         worker::run(app()),
-        books::receivables::run(app()),
         accounts::readings::run(app()),
         rates::run(app()),
         reconciliation::run(app()),
@@ -197,6 +200,19 @@ async fn refresh<By: Caller>(call: Call<By>) -> Result<ExternalPayment, Problem>
         }
     }
     show(call).await
+}
+
+async fn preview_resolution(call: Call, body: Resolution) -> Result<Vec<Effect>, Problem> {
+    let state = find_for(&call.app, &call.by, &call.at).await?;
+    let (account, currency) =
+        (CustomerId(state.terms.account), driver::currency(&state.terms.currency)?);
+    let (credited, debited) = (state.terms.amount_minor, state.route().total_minor);
+    Ok(vec![match (state.terms.kind.is_inbound(), body.outcome == Status::Succeeded) {
+        (true, true) => EffectKind::Pay.of(PROVIDER, account, currency, credited),
+        (true, false) => EffectKind::Cancel.of(PROVIDER, account, currency, credited),
+        (false, true) => EffectKind::Pay.of(account, PROVIDER, currency, debited),
+        (false, false) => EffectKind::Release.of(BANK, account, currency, debited),
+    }])
 }
 
 async fn resolve(call: Call, body: Resolution) -> Result<ExternalPayment, Problem> {

@@ -4,6 +4,7 @@
 
 mod debts;
 mod holds;
+mod lost_sales;
 mod payouts;
 mod postings;
 mod resume;
@@ -12,7 +13,7 @@ mod seen;
 use crate::books::account::Account;
 use crate::books::general;
 use crate::books::transaction::{Key, Side, Transaction};
-use crate::debt::Debt;
+use crate::debt::UnpaidEntry;
 use crate::state::EntryContent;
 use crate::state::event::{Change, Event};
 use alloc::collections::BTreeSet;
@@ -28,7 +29,7 @@ use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::record::entry::{Header, SignedHeader, body_hash};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::sign::{verify, verify_batch};
-use postings::{change_of, credited, debited_from_payee, is_payee, reserve_changes};
+use postings::{change_of, credited, debited, debited_from_payee, is_payee, reserve_changes};
 use seen::{AuditedEntry, AuditedRefund, DoubleSpenders, Grants};
 
 /// An invariant violation. The first field of each variant is the event number.
@@ -70,7 +71,7 @@ pub enum Finding {
     /// A reserve was not funded with its grant's limit.
     #[error("event {0}: the reserve of grant {2} of {1} was not funded with its limit")]
     Unfunded(u64, AuthorId, Serial),
-    /// An event broke a rule of holds (money in escrow) or payouts; the text describes the violation.
+    /// An event broke a rule of holds (money in escrow), payouts or debts; the text describes the violation.
     #[error("event {0}: {1}")]
     Hold(u64, &'static str),
 }
@@ -157,6 +158,7 @@ pub struct Auditor {
     holds: holds::Holds,
     debts: debts::Debts,
     payouts: payouts::Payouts,
+    lost_sales: lost_sales::LostSales,
     period: resume::Period,
     #[borsh(skip)]
     findings: Vec<Finding>,
@@ -191,6 +193,7 @@ impl Auditor {
             holds: holds::Holds::default(),
             debts: debts::Debts::default(),
             payouts: payouts::Payouts::default(),
+            lost_sales: lost_sales::LostSales::default(),
             period: resume::Period::default(),
             findings: Vec::new(),
             leaves: false,
@@ -279,14 +282,19 @@ impl Auditor {
             }
             other => self.debts.follow(other),
         }
-        if let Some(debt) = Debt::of(&event.change) {
+        if let Some(debt) = UnpaidEntry::of(&event.change) {
             self.check_debt(event, &debt);
         }
         for transaction in &event.transactions {
             self.check_transaction(number, transaction);
         }
         self.findings.extend(self.holds.check(event, &self.balances));
-        self.findings.extend(self.payouts.check(event).map(|what| Finding::Hold(number, what)));
+        let broken = [
+            self.payouts.check(event),
+            self.lost_sales.check(event),
+            self.debts.check_other(event),
+        ];
+        self.findings.extend(broken.into_iter().flatten().map(|what| Finding::Hold(number, what)));
         // The entry belongs to another shard, which checks any later events about it.
         if let Change::Paid { entry, .. } = &event.change
             && !self.is_in_shard(entry)
@@ -451,7 +459,7 @@ impl Auditor {
         !self.keys.insert(key)
     }
 
-    fn check_debt(&mut self, event: &Event, debt: &Debt) {
+    fn check_debt(&mut self, event: &Event, debt: &UnpaidEntry) {
         let seen = self.entries.get_mut(&debt.entry);
         let Some((seen, (author, _), _)) = seen.and_then(|it| it.with_grant(&mut self.grants))
         else {
@@ -483,8 +491,12 @@ impl Auditor {
             .filter(|posting| posting.side == Side::Credit && is_payee(&posting.account))
             .map(|posting| i128::from(posting.amount.minor()))
             .sum();
-        let late = self.debts.settle(&id, &author.key, transaction);
-        let funded = from_reserve + late.charged;
+        let paid_out = self.lost_sales.settle(&id, |account| debited(transaction, &account));
+        let late = match paid_out {
+            0 => self.debts.settle(&id, &author.key, transaction),
+            _ => debts::Collected::default(),
+        };
+        let funded = from_reserve + paid_out + late.charged;
         let covered = if provisional { funded <= amount } else { funded == amount };
         if to_payee + late.paid != amount || !covered {
             self.findings.push(Finding::WrongAmount(number, id));

@@ -14,7 +14,6 @@ use crate::fact::REPUBLISHED;
 use crate::intake::prepare::ReceiptCache;
 use crate::limits::SHARED_SECRETS_MAX;
 use crate::past::EventHistory;
-use crate::rebuild::debts::Debts;
 use crate::renewal::Penalty;
 use crate::state::apply::ApplyError;
 use crate::state::clearings::Correspondent;
@@ -78,9 +77,6 @@ pub struct Bank {
     pub(crate) taken: ReceiptCache,
     /// Overrides the clock for event timestamps, Unix seconds.
     pub(crate) date: Option<u64>,
-    /// Customer debts left by rebuilding a lost journal. Loaded from the event history at the first
-    /// tick.
-    pub(crate) debts: Option<Debts>,
     restored_events: u64,
 }
 
@@ -133,7 +129,6 @@ impl Bank {
             trust,
             taken,
             date,
-            debts: None,
         };
         certificates.iter().for_each(|record| bank.trust_certificate(record));
         bank
@@ -168,9 +163,6 @@ impl Bank {
         let network = self.network.id();
         let bytes = self.past.add(&network, event);
         self.state.apply(&network, event, bytes)?;
-        if let Some(debts) = &mut self.debts {
-            event.transactions.iter().for_each(|transaction| debts.follow(transaction));
-        }
         match &event.change {
             Change::CertificateInstalled { record } => self.trust_certificate(record),
             Change::Enrolled { sealing, .. } => drop(self.sealing.insert(*sealing)),

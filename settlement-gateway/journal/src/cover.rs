@@ -81,6 +81,8 @@ pub enum Action {
     ApproveLimits(PublicKey),
     /// Records that the accounts have one owner, so that each pays the others' debts.
     JoinAccounts(Vec<CustomerId>),
+    /// The same as [`Input::CloseCase`](crate::input::Input::CloseCase).
+    CloseCase(PublicKey, Vec<Hash>),
 }
 
 /// The reason why an [`Action`] was rejected. The state is then unchanged.
@@ -144,6 +146,7 @@ impl Bank {
             Action::FindRobbed(key) => work.find_robbed(key),
             Action::ApproveLimits(key) => work.approve_limits(key),
             Action::JoinAccounts(accounts) => work.join_accounts(&accounts),
+            Action::CloseCase(key, denied) => Ok(work.close_case(key, &denied)?),
         })
     }
 

@@ -1,62 +1,85 @@
-//! Debts: signed offline payments that no reserve backs. They are late, or their payer has spent
-//! twice.
+//! Debts: what an account owes, whatever the cause.
 //!
-//! A debt's entry has the outcome `Contested`, which every wallet release follows to a final one.
-//! That final outcome also ends the debt. Until then, each change stores the whole [`Debt`] in a
-//! fact. Like outcomes, these facts follow from the entries, so a rebuild derives them again. Only
-//! the staff's [`Decision`]s are exported.
+//! Every open debt is one [`Debt`], which the state derives from the events. One rule collects them
+//! all, in the call that credits the debtor. The [`Cause`] determines a debt's rank and its postings.
+
+mod entry;
+mod receivable;
+mod refusal;
+
+pub use entry::UnpaidEntry;
+pub use receivable::{Receivable, correction_reference, first_correction, step_reference};
+pub use refusal::{Refusal, return_id};
+pub(crate) use refusal::{ReturnProgress, refusal_id};
 
 use crate::bank::Bank;
 use crate::books::account::{Account, CustomerId, Party};
 use crate::books::transaction::{Key, Transaction};
 use crate::fact::{self, Fact};
+use crate::past::EventHistory;
+use crate::payout::Payout;
 use crate::record::derive_id;
 use crate::state::event::{Change, Event};
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::codec;
-use hundi_ledger::id::{AuthorId, Hash};
+use hundi_ledger::id::{AuthorId, Hash, NetworkId};
 use hundi_ledger::money::{Amount, Currency};
 
 /// The default time after a claim deadline during which payments settle without staff: 90 days.
 pub const LATE_SECONDS: u64 = 90 * 24 * 3_600;
 
-/// Prefix of the references of instalments. Other references are random or hashes.
+/// Prefix of the references of postings that a rebuild derives again. Other references are random or
+/// hashes.
 pub(crate) const INSTALMENT: [u8; 8] = *b"instalm.";
 
-/// An offline payment that its payer still owes, in whole or in part.
+/// Money that an account owes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Debt {
-    /// The payment.
-    pub entry: Hash,
-    /// The payer's account.
+    /// Why it is owed. No two open debts have the same cause.
+    pub cause: Cause,
+    /// The account that owes.
     pub debtor: CustomerId,
-    /// The device that was paid.
-    pub payee: AuthorId,
-    /// The currency of all amounts.
+    /// The device that is to be paid, or `None` for the bank.
+    pub creditor: Option<AuthorId>,
+    /// The currency of both amounts.
     pub currency: Currency,
-    /// The payment's whole amount. It is zero for a refund that spends no offline limit, which is
-    /// paid in one piece once the account has its sum.
-    pub amount: Amount,
-    /// The part that the payee has received.
-    pub paid: Amount,
-    /// The part that was collected, but waits in the payee's `pending_in` account.
+    /// The part that is still to be collected.
+    pub owed: Amount,
+    /// The part that is collected, but is not the creditor's yet.
     pub set_aside: Amount,
-    /// The number of instalments that make up `paid`.
-    pub instalments: u8,
-    /// The number of the event that opened the debt. Lower numbers are collected first.
+    /// The number of the event that opened the debt. Within a rank, lower numbers are collected first.
     pub number: u64,
     /// When the debt was opened, Unix seconds.
     pub opened_at: u64,
-    /// Why the debt waits for a [`Decision`]; `None` while it is being collected.
+    /// Why the debt waits for staff; `None` while it is being collected.
     pub held: Option<HoldReason>,
 }
 
-/// Why a debt's payee gets nothing from its payer until staff have decided it.
+/// The cause of a debt.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
+pub enum Cause {
+    /// A rebuild has found the account's spending, but not its credits.
+    Rebuild(CustomerId, Currency),
+    /// The account has not paid this [entry](UnpaidEntry).
+    UnpaidSale(Hash),
+    /// The account was credited for this entry, which its device has refused.
+    RefusedSale(Hash),
+    /// The bank has [paid](Payout) this entry in the account's place.
+    Payout(Hash),
+    /// A grant's guarantee has paid for the account's double spends.
+    Guarantee(CustomerId, Currency),
+    /// The cash transaction with this reference was corrected.
+    CashCorrection([u8; 16]),
+    /// The external payment with this id was reversed or charged back.
+    Chargeback([u8; 16]),
+}
+
+/// Why a debt's creditor gets nothing until staff have decided it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum HoldReason {
     /// The payment arrived after the period for late payments.
     Overdue,
-    /// The key was reported lost or blocked, so a thief may have signed the payment.
+    /// The key was reported lost or blocked, so a thief may have signed the payment or its refusal.
     Blocked,
     /// The key has spent twice, so its limits no longer bound what it signed.
     DoubleSpend,
@@ -77,31 +100,72 @@ pub enum HoldReason {
 /// The staff's decision on a held debt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Decision {
-    /// Collect the debt from the payer.
+    /// Collect the debt.
     Charge,
-    /// Reject the payment.
+    /// Reject the payment, or disregard its refusal.
     Deny,
 }
 
 impl Debt {
-    /// The part that is still to be collected from the payer.
-    pub fn outstanding(&self) -> Amount {
-        self.unpaid().sub(self.set_aside).unwrap_or_default()
-    }
-
-    /// The part that the payee has not received.
+    /// The part that the creditor has not received.
     pub fn unpaid(&self) -> Amount {
-        self.amount.sub(self.paid).unwrap_or_default()
+        // Cannot overflow: both are parts of one amount.
+        self.owed.add(self.set_aside).unwrap_or(Amount::MAX)
     }
 
-    pub(crate) fn pending_account(&self) -> Account {
-        Account::PendingIn(Party::Author(self.payee))
+    /// Whether the debt takes money now. A held one does only from a double spender.
+    pub fn is_collectable(&self) -> bool {
+        match self.held {
+            // An unpaid entry whose whole amount is set aside has yet to settle.
+            None => !self.owed.is_zero() || matches!(self.cause, Cause::UnpaidSale(_)),
+            Some(reason) => reason.is_double_spend() && !self.owed.is_zero(),
+        }
     }
 
-    /// The debt as a change leaves it, if the change opens or updates one.
-    pub fn of(change: &Change) -> Option<Self> {
-        let Change::Noted { fact } = change else { return None };
-        fact.read(fact::DEBT)
+    /// Whether the debtor is taken to owe it. What a thief may have signed, or the bank has rejected,
+    /// counts only once staff have charged it.
+    pub fn is_liability(&self) -> bool {
+        !matches!(self.held, Some(HoldReason::Blocked | HoldReason::Stolen | HoldReason::Rejected))
+    }
+}
+
+impl Cause {
+    /// The order of collection: a lost credit first, then customers, then the bank.
+    pub(crate) fn rank(self) -> u8 {
+        match self {
+            Self::Rebuild(..) => 0,
+            Self::UnpaidSale(_) | Self::RefusedSale(_) => 1,
+            Self::Payout(_)
+            | Self::Guarantee(..)
+            | Self::CashCorrection(_)
+            | Self::Chargeback(_) => 2,
+        }
+    }
+
+    /// Whether the owner's other accounts are liable too. They are for what the owner has signed.
+    pub(crate) fn reaches_other_accounts(self) -> bool {
+        matches!(self, Self::UnpaidSale(_) | Self::Payout(_) | Self::Guarantee(..))
+    }
+
+    /// The entry that the debt is about, if any.
+    pub fn entry(self) -> Option<Hash> {
+        match self {
+            Self::UnpaidSale(id) | Self::RefusedSale(id) | Self::Payout(id) => Some(id),
+            _ => None,
+        }
+    }
+
+    /// The cause's name in snake case.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Rebuild(..) => "rebuild",
+            Self::UnpaidSale(_) => "unpaid_sale",
+            Self::RefusedSale(_) => "refused_sale",
+            Self::Payout(_) => "payout",
+            Self::Guarantee(..) => "guarantee",
+            Self::CashCorrection(_) => "cash_correction",
+            Self::Chargeback(_) => "external_payment",
+        }
     }
 }
 
@@ -145,9 +209,37 @@ fn decision_id(entry: &Hash) -> [u8; 16] {
 
 impl Event {
     /// The key under which reports show one of this event's transactions. For an instalment it is
-    /// that of the payment's settlement, and otherwise the transaction's own.
+    /// that of the payment's settlement or return, and otherwise the transaction's own.
     pub fn cause(&self, transaction: &Transaction) -> Key {
-        Debt::of(&self.change).map_or(transaction.key(), |debt| Key::Settle(debt.entry))
+        match (UnpaidEntry::of(&self.change), ReturnProgress::of(&self.change)) {
+            (Some(unpaid), _) => Key::Settle(unpaid.entry),
+            (_, Some(progress)) => Key::Return(progress.entry),
+            _ => transaction.key(),
+        }
+    }
+
+    /// Whether a transaction only sets a debtor's money aside, or gives that back. It pays nobody.
+    pub fn sets_aside(&self, transaction: &Transaction) -> bool {
+        let mut accounts = transaction.postings().iter().map(|it| it.account);
+        match UnpaidEntry::of(&self.change) {
+            Some(it) => {
+                accounts.all(|of| of == Account::Customer(it.debtor) || of == it.pending_account())
+            }
+            None => {
+                ReturnProgress::of(&self.change).is_some()
+                    && accounts.any(|it| matches!(it, Account::PendingIn(_)))
+            }
+        }
+    }
+
+    /// The entry that a transaction pays, returns or collects for, if any.
+    pub fn entry_of(&self, transaction: &Transaction) -> Option<Hash> {
+        self.cause(transaction).entry().or_else(|| {
+            let Change::Noted { fact } = &self.change else { return None };
+            let parked = || fact.read::<(Hash, Amount)>(fact::PAYOUT_PARKED).map(|it| it.0);
+            let payout = Payout::of(&self.change).map(|it| it.entry);
+            payout.or_else(parked).or_else(|| fact.read(fact::REIMBURSEMENT))
+        })
     }
 }
 
@@ -163,19 +255,29 @@ impl Bank {
         self.late_seconds
     }
 
-    /// All open debts, by entry.
+    /// The customer who owns a device, or else the device.
+    pub fn party(&self, device: &AuthorId) -> Party {
+        self.state.party(device)
+    }
+
+    /// All open debts, by cause.
     pub fn debts(&self) -> impl Iterator<Item = &Debt> {
         self.state.debts.all()
     }
 
-    /// The open debt for a payment.
-    pub fn debt(&self, entry: &Hash) -> Option<&Debt> {
-        self.state.debts.get(entry)
+    /// The open debt with this cause.
+    pub fn debt(&self, cause: Cause) -> Option<&Debt> {
+        self.state.debts.get(cause)
     }
 
-    /// The open debts of an account, oldest first.
+    /// The open debts of an account, in the order of collection.
     pub fn debts_of(&self, debtor: CustomerId) -> impl Iterator<Item = &Debt> {
         self.state.debts.of(debtor)
+    }
+
+    /// What accounts still owe because a rebuild found their spending but not their credits.
+    pub fn rebuild_debts(&self) -> impl Iterator<Item = &Debt> {
+        self.debts().take_while(|it| matches!(it.cause, Cause::Rebuild(..)))
     }
 
     /// The open debts to an account's devices.
@@ -184,9 +286,22 @@ impl Bank {
         devices.flat_map(|key| self.state.debts.to(self.state.author_id(*key)))
     }
 
+    /// The total that an account is [liable](Debt::is_liability) for, in minor units.
+    pub fn owed_by(&self, debtor: CustomerId, currency: Currency) -> u64 {
+        let debts = self.debts_of(debtor).filter(|it| it.currency == currency && it.is_liability());
+        debts.map(|it| it.owed.minor()).fold(0, u64::saturating_add)
+    }
+
     /// The staff's decision on a payment, if any.
     pub fn debt_decision(&self, entry: &Hash) -> Option<Decision> {
-        let event = self.past.record(&self.network.id(), decision_id(entry))?;
+        self.past.debt_decision(&self.network.id(), entry)
+    }
+}
+
+impl EventHistory {
+    /// See [`Bank::debt_decision`].
+    pub fn debt_decision(&self, network: &NetworkId, entry: &Hash) -> Option<Decision> {
+        let event = self.record(network, decision_id(entry))?;
         let Change::Noted { fact } = event.change else { return None };
         Some(Decision::of(&fact)?.1)
     }

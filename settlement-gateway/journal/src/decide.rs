@@ -146,6 +146,7 @@ impl Work<'_> {
             }
             Input::Operate(operation) => {
                 self.check_cleared(&operation)?;
+                self.check_unclaimed(&operation)?;
                 self.operate(&operation)?;
             }
             Input::IssueGrant { author, terms } => self.issue_grant(author, terms)?,
@@ -160,7 +161,6 @@ impl Work<'_> {
             Input::Tick => {
                 self.tick();
                 self.expire_holds();
-                self.review_debts();
             }
             Input::Upgrade => self.upgrade(),
             Input::Restored { since } => {
@@ -170,6 +170,8 @@ impl Work<'_> {
             Input::Note(fact) => self.note_fact(fact)?,
             Input::Refund(refund) => self.refund_transfer(refund)?,
             Input::Exchange(legs) => self.exchange(&legs)?,
+            Input::Owe { receivable, cause } => self.state_receivable(&receivable, cause)?,
+            Input::TakeRefusal(refusal) => _ = self.take_refusal(&refusal),
             Input::Bulletin => self.sign_bulletin(),
             Input::CloseCase { author, denied } => self.close_case(author, &denied)?,
             Input::Resume => self.resume(),
@@ -202,7 +204,6 @@ impl Work<'_> {
         self.close_reached();
         self.close_superseded();
         self.retry_pending();
-        self.collect_debts();
         self.bank.state.evict_finished();
     }
 }

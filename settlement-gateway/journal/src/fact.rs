@@ -27,8 +27,8 @@ pub struct Fact {
 /// The `kind` of an input whose data is another fact's kind and data, and transfers. Never stored.
 const WITH_TRANSFERS: u16 = u16::MAX;
 
-/// The `kind` of a [`Debt`](crate::debt::Debt).
-pub(crate) const DEBT: u16 = 0xff00;
+/// The `kind` of an [`UnpaidEntry`](crate::debt::UnpaidEntry).
+pub(crate) const UNPAID_ENTRY: u16 = 0xff00;
 /// The `kind` of an entry's id and the staff's [`Decision`](crate::debt::Decision) on it.
 pub(crate) const DEBT_DECISION: u16 = 0xff01;
 /// The `kind` of the id of an entry up to which a log advances, despite a gap.
@@ -49,19 +49,39 @@ pub(crate) const PAYOUT_PARKED: u16 = 0xff08;
 pub(crate) const GRANTS_ARCHIVED: u16 = 0xff09;
 /// The `kind` of the key and id of a record that was published again after a key rotation.
 pub(crate) const REPUBLISHED: u16 = 0xff0a;
+/// The `kind` of a [`Receivable`](crate::debt::Receivable).
+pub(crate) const RECEIVABLE: u16 = 0xff0b;
+/// The `kind` of a [`ReturnProgress`](crate::debt::ReturnProgress).
+pub(crate) const RETURN_PROGRESS: u16 = 0xff0c;
+/// The `kind` of the [`Debt`](crate::debt::Debt) for a refused sale from another bank.
+pub(crate) const CLEARED_REFUSAL: u16 = 0xff0d;
+/// The `kind` of an entry's id and the staff's [`Decision`](crate::debt::Decision) on its refusal.
+pub(crate) const REFUSAL_DECISION: u16 = 0xff0e;
+/// The `kind` of a [`LostSale`](crate::state::lost_sales::LostSale).
+pub(crate) const LOST_SALE: u16 = 0xff0f;
 
 impl Fact {
     /// Whether the rules recorded this fact themselves. It is then neither exported nor projected.
     pub(crate) fn is_derived(&self) -> bool {
         matches!(
             self.kind,
-            DEBT | GAP_SKIPPED | COVER_EXPIRED | PAYOUT_PARKED | GRANTS_ARCHIVED | REPUBLISHED
+            UNPAID_ENTRY
+                | GAP_SKIPPED
+                | COVER_EXPIRED
+                | PAYOUT_PARKED
+                | GRANTS_ARCHIVED
+                | REPUBLISHED
+                | RETURN_PROGRESS
         )
     }
 
     /// Whether only the rules may record this fact.
     pub(crate) fn is_reserved(&self) -> bool {
-        self.is_derived() || matches!(self.kind, COVER | PAYOUT | FINDING | REIMBURSEMENT)
+        self.is_derived()
+            || matches!(
+                self.kind,
+                COVER | PAYOUT | FINDING | REIMBURSEMENT | RECEIVABLE..=LOST_SALE
+            )
     }
 
     /// Decodes the data, if the fact is of this kind.

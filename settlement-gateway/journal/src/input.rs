@@ -2,6 +2,7 @@
 //! be recorded and replayed.
 
 use crate::books::account::CustomerId;
+use crate::debt::{Receivable, Refusal};
 use crate::fact::Fact;
 use crate::hold::HoldInput;
 use crate::renewal::Penalty;
@@ -330,4 +331,14 @@ pub enum Input {
     Refund(Refund),
     /// Post two transfers in different currencies atomically.
     Exchange(Box<[Operation; 2]>),
+    /// State what an account now owes for a cash transaction or an external payment, and collect it.
+    /// Rejected if the receivable's next posting has been made.
+    Owe {
+        /// The debt.
+        receivable: Box<Receivable>,
+        /// The fact that changes it, which is noted first. Nothing happens if its id is taken.
+        cause: Option<Fact>,
+    },
+    /// Return a sale of another bank's customer that a device of this bank has refused. Idempotent.
+    TakeRefusal(Box<Refusal>),
 }

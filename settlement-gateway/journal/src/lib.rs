@@ -43,6 +43,7 @@ pub mod rebuild;
 pub mod record;
 pub mod refusal;
 mod rules;
+pub mod sale;
 pub mod state;
 pub mod statement;
 pub mod tally;

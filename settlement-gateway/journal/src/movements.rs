@@ -10,7 +10,7 @@ use crate::state::event::{Change, Event};
 use crate::state::{Author, EntryContent, EntryState, Source};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
-use hundi_ledger::id::{AuthorId, BankNumber, NetworkId, PublicKey};
+use hundi_ledger::id::{AuthorId, BankNumber, Hash, NetworkId, PublicKey};
 use hundi_ledger::money::Currency;
 
 /// Page size for reading events.
@@ -27,6 +27,10 @@ pub struct Movement {
     pub key: Key,
     /// For an offline payment or refund, the signing device and the entry's sequence number.
     pub entry: Option<(PublicKey, u32)>,
+    /// The entry that it pays, returns or collects for, if any. Statements replace it with its sale.
+    pub about: Option<Hash>,
+    /// Whether it only sets money aside for a debt, or gives that back.
+    pub is_set_aside: bool,
     /// Whether this is a refund or return of an offline payment.
     pub is_refund: bool,
     /// The balance change in minor units; negative for a debit.
@@ -39,10 +43,10 @@ pub struct Movement {
 }
 
 impl Movement {
-    /// Whether this is a part of a late payment other than its last. It has the key of the
-    /// payment's settlement, but no `entry`.
+    /// Whether this is a part of a late payment other than its last, or money that is set aside. It
+    /// has the key of the payment's settlement or return, but no `entry`.
     pub fn is_instalment(&self) -> bool {
-        matches!(self.key, Key::Settle(_)) && self.entry.is_none()
+        self.is_set_aside || matches!(self.key, Key::Settle(_)) && self.entry.is_none()
     }
 }
 
@@ -186,12 +190,25 @@ impl Movements {
                     continue;
                 }
                 closing.get_or_insert(balance);
+                let (about, is_set_aside) =
+                    (event.entry_of(transaction), event.sets_aside(transaction));
                 let (event, at, key) = (event.number, event.at, event.cause(transaction));
                 let other = self.other(transaction, change);
                 let (entry, is_refund) = self.moved_by(&key);
                 let entry = entry.filter(|_| key == transaction.key());
-                let of = Movement { event, at, key, entry, is_refund, change, balance, other };
-                movements.push(of);
+                let is_refund = is_refund && !is_set_aside;
+                movements.push(Movement {
+                    event,
+                    at,
+                    key,
+                    entry,
+                    about,
+                    is_set_aside,
+                    is_refund,
+                    change,
+                    balance,
+                    other,
+                });
                 balance -= change;
             }
         }

@@ -14,7 +14,7 @@ pub use page::Page;
 use crate::bank::Bank;
 use crate::books::account::{Account, CustomerId};
 use crate::books::transaction::{Key, Transaction};
-use crate::debt::Debt;
+use crate::debt::{ReturnProgress, UnpaidEntry};
 use crate::state::archived::ArchivedGrants;
 use crate::state::event::{Change, Event};
 use crate::state::{EntryIndex, EntryState};
@@ -93,6 +93,9 @@ impl Event {
         if let Change::EntryOpened { opened, .. } = &self.change {
             tell(Topic::Payee(opened.payee().key));
         }
+        if let Some(previous) = self.change.part().and_then(|it| it.previous) {
+            tell(crate::sale::successors(&previous));
+        }
         if let Some(archived) = ArchivedGrants::of(&self.change) {
             let topics = archived.serials().map(|it| grants::topic(&archived.author, it));
             BTreeSet::from_iter(topics).into_iter().for_each(&mut tell);
@@ -146,7 +149,10 @@ impl Change {
             | Change::PaidProvisionally { entry, .. } => [Some(*entry), None],
             Change::Refunded { original, .. } => [Some(*original), None],
             Change::TakenBack { entry, original } => [Some(*entry), *original],
-            other => [Debt::of(other).map(|debt| debt.entry), None],
+            other => {
+                let returned = || ReturnProgress::of(other).map(|it| it.entry);
+                [UnpaidEntry::of(other).map(|it| it.entry).or_else(returned), None]
+            }
         }
     }
 }

@@ -9,7 +9,6 @@ use crate::state::{EntryContent, EntryState};
 use alloc::collections::{BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use hundi_ledger::id::{Hash, NetworkId, PublicKey};
-use hundi_ledger::money::Amount;
 use hundi_ledger::record::entry::Class;
 
 /// Page size for reading events.
@@ -28,16 +27,6 @@ pub struct Payment {
     pub outgoing: bool,
     /// The entry's current state.
     pub entry: EntryState,
-}
-
-impl Payment {
-    /// The amount paid or refunded.
-    pub fn sum(&self) -> Amount {
-        match self.entry.opened {
-            Some(EntryContent::Refund { sum, .. }) => sum,
-            _ => self.entry.header.header.amount,
-        }
-    }
 }
 
 /// A lazy iterator over a customer's payments, as of its creation.

@@ -6,7 +6,7 @@
 
 use crate::bank::Bank;
 use crate::books::account::CustomerId;
-use crate::debt::{Debt, HoldReason};
+use crate::debt::{HoldReason, UnpaidEntry};
 use crate::fact;
 use crate::past::EventHistory;
 use crate::record::derive_id;
@@ -54,16 +54,18 @@ pub struct Payout {
 pub enum Resolution {
     /// Pay the payee from the guarantee pool, and take over the debt.
     Pay,
-    /// Hold the payer liable for a payout. For a debt, see [`crate::debt::Decision::Charge`].
+    /// Collect a held debt.
     Charge,
-    /// Pay the payee if necessary, and give up what has not been collected.
+    /// Reject a held payment, or disregard a refusal.
+    Deny,
+    /// Pay the payee if necessary, give back what is set aside, and give up the rest.
     WriteOff,
 }
 
 impl Payout {
     /// The payout that takes over a debt. A held debt's set-aside money is not the payee's yet, so
     /// it counts as paid by the bank and recovered.
-    pub(crate) fn draft(debt: &Debt, payer: PublicKey, is_claim: bool) -> Option<Self> {
+    pub(crate) fn draft(debt: &UnpaidEntry, payer: PublicKey, is_claim: bool) -> Option<Self> {
         let recovered = if debt.held.is_some() { debt.set_aside } else { Amount::ZERO };
         Some(Self {
             entry: debt.entry,
@@ -132,7 +134,7 @@ impl Bank {
 
     /// The open payouts that an account answers for, oldest first.
     pub fn payouts_of(&self, debtor: CustomerId) -> impl Iterator<Item = &Payout> {
-        self.state.covers.payouts_of(debtor)
+        self.state.payouts_of(debtor)
     }
 
     /// A payment's payout as it was opened, even if it has been closed since.

@@ -12,7 +12,6 @@
 //! debt.
 
 pub mod accounts;
-pub(crate) mod debts;
 mod found;
 mod late;
 mod replay;
@@ -31,6 +30,7 @@ use crate::past::Topic;
 use crate::payout::Payout;
 use crate::record::Record;
 use crate::state::event::{Change, Event};
+use crate::state::lost_sales::Parties;
 use crate::state::told::is_rejection;
 use crate::work::Work;
 use accounts::Accounts;
@@ -79,7 +79,7 @@ fn numbered(first: u32, last: u32) -> String {
 }
 
 /// Prefix of the references of rebuild advances. Other references are random or hashes.
-const ADVANCE: [u8; 8] = *b"advance ";
+pub(crate) const ADVANCE: [u8; 8] = *b"advance ";
 
 /// Whether the reference marks a synthetic posting made while rebuilding the journal: an advance, a
 /// debt, a repayment of either, or a correcting transfer.
@@ -143,6 +143,7 @@ impl Bank {
             decisions: replayed.iter().filter_map(Record::fact).filter_map(Decision::of).collect(),
             payouts: payouts.filter(|it| !it.is_direct).map(|it| it.entry).collect(),
             direct,
+            settled_instead: BTreeMap::new(),
             unsaid: Vec::new(),
             rest: Vec::new(),
             missing: BTreeSet::new(),
@@ -201,6 +202,8 @@ struct Rebuild<'r, 'w> {
     payouts: BTreeSet<Hash>,
     /// The entries whose payees the bank credited directly.
     direct: BTreeSet<Hash>,
+    /// The amounts that staff had paid out for sales which the rebuild has settled from the reserve.
+    settled_instead: BTreeMap<Parties, Amount>,
     /// Entries that no checkpoint covers, each with the latest arrival time that meets its
     /// deadline.
     unsaid: Vec<(u64, RecoveredEntry)>,
@@ -329,7 +332,7 @@ impl Rebuild<'_, '_> {
         self.payouts.iter().for_each(|entry| self.work.park_payout(entry));
         self.replay_unlisted();
         self.work.tick();
-        paid_out.into_iter().for_each(|operation| self.operate(operation));
+        paid_out.into_iter().for_each(|operation| self.pay_out(operation));
         self.work.open_review_debts();
         self.accounts.reviewed.iter().for_each(|author| self.work.close_case_again(*author));
         self.work.close_superseded();
@@ -338,7 +341,8 @@ impl Rebuild<'_, '_> {
         self.reclaim_presumed(presumed_before);
         for ((customer, currency), left) in mem::take(&mut self.advanced) {
             // The advance is repaid from a loan, so the operations file shows no net deposit.
-            if self.work.lend(customer, currency, left) {
+            let loan = [Account::CustomerLoan(customer), Account::Customer(customer)];
+            if self.work.post_loan(currency, loan, left) {
                 self.transfer(currency, Account::Customer(customer), Account::Nostro, left);
             }
             self.missing.insert(Missing::PaidIn(customer, currency, left));

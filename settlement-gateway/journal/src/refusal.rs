@@ -112,6 +112,11 @@ pub enum OperateError {
     /// The grant has no funds reserved for lost entries, or its claim period has not ended.
     #[error("nothing is left over under this grant, or its claims have not ended")]
     NotMissing,
+    /// Cover has paid a lost sale to this account, under this grant.
+    #[error(
+        "cover has already paid this account for a lost sale under this grant: pay out to the payer instead"
+    )]
+    Claimed,
     /// The source and destination are the same account.
     #[error("an account cannot pay itself: name another one")]
     Itself,

@@ -3,6 +3,7 @@
 pub mod apply;
 pub(crate) mod archived;
 pub mod clearings;
+mod content;
 pub(crate) mod covers;
 mod debts;
 mod due;
@@ -12,6 +13,7 @@ pub mod fault;
 mod gaps;
 pub(crate) mod holds;
 pub(crate) mod liability;
+pub(crate) mod lost_sales;
 pub(crate) mod named;
 pub mod refunds;
 mod snapshot;
@@ -22,6 +24,7 @@ pub(crate) mod told;
 use crate::books::Books;
 use crate::books::account::{CustomerId, Party};
 use crate::limits::{BEYOND_WINDOW_PER_AUTHOR_MAX, NAMED_PER_AUTHOR_MAX};
+use crate::sale::Split;
 use crate::state::clearings::Correspondent;
 use crate::state::fault::Fault;
 use crate::state::refunds::Refunds;
@@ -52,7 +55,7 @@ pub enum Source {
 }
 
 /// The fields that the bank retains from a decrypted entry body.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EntryContent {
     /// A payment.
     Payment {
@@ -60,6 +63,8 @@ pub enum EntryContent {
         payee: AuthorId,
         /// The id of the payee's request that this payment fulfils.
         request: RequestId,
+        /// The entry's place in its sale, as its payer states it.
+        split: Split,
     },
     /// A refund.
     Refund {
@@ -376,7 +381,7 @@ pub(crate) struct State {
     pub(crate) lost: BTreeSet<PublicKey>,
     /// The jump-resistant clock used for deadlines.
     pub(crate) time: BankTime,
-    /// Like the next four fields, encoded before the others: see `snapshot`.
+    /// Like the next five fields, encoded before the others: see `snapshot`.
     #[borsh(skip)]
     pub(crate) holds: holds::Holds,
     #[borsh(skip)]
@@ -387,6 +392,8 @@ pub(crate) struct State {
     pub(crate) covers: covers::Covers,
     #[borsh(skip)]
     pub(crate) liability: liability::Liability,
+    #[borsh(skip)]
+    pub(crate) lost_sales: lost_sales::LostSales,
     /// Checkpoints recovered after a restore. Must be the last field: it is omitted when empty.
     pub(crate) recovered: RecoveredCheckpoints,
 }
@@ -424,6 +431,7 @@ impl State {
             gaps: BTreeMap::new(),
             covers: covers::Covers::default(),
             liability: liability::Liability::default(),
+            lost_sales: BTreeMap::new(),
             recovered: RecoveredCheckpoints::default(),
         }
     }

@@ -6,7 +6,7 @@
 
 use crate::bank::Bank;
 use crate::books::account::{Account, CustomerId};
-use crate::debt::Debt;
+use crate::debt::UnpaidEntry;
 use crate::state::event::{Change, Event};
 use alloc::collections::{BTreeMap, BTreeSet};
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -111,7 +111,8 @@ impl Tally {
             }
             change => {
                 // A new debt reopens a review that was closed early.
-                let debt = Debt::of(change).and_then(|it| bank.open_entries().get(&it.entry));
+                let debt =
+                    UnpaidEntry::of(change).and_then(|it| bank.open_entries().get(&it.entry));
                 debt.into_iter()
                     .for_each(|it| self.follow_review(&it.header.header.author.key, bank));
             }

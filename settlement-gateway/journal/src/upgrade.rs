@@ -28,6 +28,7 @@ impl Work<'_> {
         if self.bank.is_upgrade_due() {
             self.raise_format();
             self.open_review_debts();
+            self.review_debts();
             self.run_queued();
         }
     }

@@ -2,6 +2,7 @@
 //! one call.
 
 mod accounts;
+mod lost_sales;
 mod outcome;
 mod owing;
 mod paying;
@@ -31,7 +32,7 @@ use borsh::BorshSerialize;
 use core::mem;
 use hundi_ledger::codec;
 use hundi_ledger::id::{AuthorId, Hash, NetworkId, PublicKey};
-use hundi_ledger::money::{Amount, Currency};
+use hundi_ledger::money::Amount;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::sign;
 use hundi_ledger::record::{Record, Signed};
@@ -56,7 +57,7 @@ pub(crate) struct Work<'a> {
     pub(crate) bank_time: u64,
     pub(crate) keys: &'a Keys,
     pub(crate) out: Outputs,
-    /// Credited accounts, whose pending refunds and returns must be retried.
+    /// Credited accounts, whose pending refunds must be retried.
     pub(crate) credited: BTreeSet<Account>,
     /// Payments and refunds that just got an outcome, whose dependent refunds and returns must be
     /// retried.
@@ -67,10 +68,8 @@ pub(crate) struct Work<'a> {
     pub(crate) refilled: BTreeSet<PublicKey>,
     /// Authors that moved on to a later grant, whose earlier grants must be closed.
     pub(crate) went_on: BTreeSet<PublicKey>,
-    /// Newly credited accounts that owe a debt from rebuilding the journal.
-    pub(crate) debtors: BTreeSet<(CustomerId, Currency)>,
-    /// Accounts whose debts and payouts must be collected.
-    pub(crate) late_payers: BTreeSet<CustomerId>,
+    /// Accounts whose debts must be collected.
+    pub(crate) debtors: BTreeSet<CustomerId>,
     /// Authors that asked for a grant, whose logs must be checked for a gap.
     pub(crate) requesters: BTreeSet<PublicKey>,
     /// The cached decryption result of the entry being processed.
@@ -99,7 +98,6 @@ impl<'a> Work<'a> {
             refilled: BTreeSet::new(),
             went_on: BTreeSet::new(),
             debtors: BTreeSet::new(),
-            late_payers: BTreeSet::new(),
             requesters: BTreeSet::new(),
             reading: None,
             refused: None,
@@ -128,7 +126,7 @@ impl<'a> Work<'a> {
             }
             if let Account::Customer(customer) = credit.account {
                 let owing = self.bank.owner_accounts(customer).filter(|it| self.owes(*it));
-                self.late_payers.extend(Vec::from_iter(owing));
+                self.debtors.extend(Vec::from_iter(owing));
             }
         }
         let decided = match &change {
@@ -140,7 +138,6 @@ impl<'a> Work<'a> {
         };
         self.bank.load_cached(mem::take(&mut self.read_back));
         let event = self.bank.record(self.now, change, transactions);
-        self.debtors.extend(self.bank.debts.iter().flat_map(|debts| debts.credited_by(&event)));
         self.out.events.push(event);
         let author = decided.and_then(|key| self.state().authors.get(&key));
         if author.is_some_and(|author| author.superseded_grants().next().is_some()) {
@@ -191,6 +188,11 @@ impl<'a> Work<'a> {
         (self.now, self.bank_time) = (time, time);
         // Event timestamps must not go backwards.
         self.bank.date_by(Some(time.max(self.state().at)));
+    }
+
+    /// The time of a new fact, Unix microseconds.
+    pub(crate) fn micros(&self) -> u64 {
+        self.bank.date.unwrap_or(self.now).saturating_mul(1_000_000)
     }
 
     /// The clock reading in the 32-bit form that signed records use.

@@ -13,19 +13,24 @@ use hundi_gateway_storage::journal::AccountRow;
 use hundi_gateway_types::dto::accounts::{
     Account, Fund, OperationKind as Kind, OperationRequest, OperationResponse,
 };
+use hundi_gateway_types::dto::effects::{BANK, CASH, Effect, EffectKind, POOL};
 use hundi_gateway_types::dto::integrations::ApiScope::{PayOut, TakePayments};
 use hundi_gateway_types::dto::staff::Role::Teller;
 use hundi_journal::account::CustomerId;
+use hundi_journal::debt::Cause;
 use hundi_journal::input::{Operation, OperationKind};
 use hundi_ledger::id::{BankNumber, Serial};
-use hundi_service::money::parse_currency;
+use hundi_service::money::{parse_currency, show};
+use std::fmt::Display;
 
 pub fn commands() -> Vec<Command> {
     vec![
         change(Teller, "/v1/accounts/{id}/fund", "Deposit money into an account", fund)
-            .scopes(&[TakePayments]),
+            .scopes(&[TakePayments])
+            .with_preview(preview_deposit),
         change(Teller, "/v1/operations", "Move money between accounts", operate)
             .scopes(&[PayOut])
+            .with_preview(preview)
             .for_reviewers_if(|body| body["kind"] != "withdraw"),
     ]
 }
@@ -44,18 +49,60 @@ async fn fund(call: Call, body: Fund) -> Result<Account, Problem> {
     show_account(&app, customer, row).await
 }
 
+async fn preview_deposit(Call { app, at, .. }: Call, body: Fund) -> Result<Vec<Effect>, Problem> {
+    let (customer, row) = find(&app, &at).await?;
+    Ok(vec![EffectKind::Pay.of(CASH, customer, row.currency, body.amount_minor)])
+}
+
+async fn preview(call: Call, body: OperationRequest) -> Result<Vec<Effect>, Problem> {
+    use EffectKind::{Cancel, Pay};
+    let Operation { kind, currency, amount, reference } = draft(&call, &body).await?;
+    if let OperationKind::WriteOff(debtor) | OperationKind::Recover(debtor) = kind {
+        let debt =
+            call.app.bank.ask(move |bank| bank.debt(Cause::Guarantee(debtor, currency)).copied());
+        let owed = debt.await?.map(|it| it.owed).unwrap_or_default();
+        if amount > owed && lookup::find_posted(&call.app, reference).await?.is_none() {
+            return Err(Problem::conflict(format!(
+                "this account owes {} for guarantees: decide its unpaid sales with `debts`",
+                show(owed.minor(), currency)
+            )));
+        }
+    }
+    let effect = |kind: EffectKind, from: &dyn Display, to: &dyn Display| {
+        kind.of(from, to, currency, amount.minor())
+    };
+    Ok(match kind {
+        OperationKind::Withdraw(from) => vec![effect(Pay, &from, &CASH)],
+        OperationKind::Transfer { from, to } => vec![effect(Pay, &from, &to)],
+        OperationKind::Recover(from) => vec![effect(Pay, &from, &BANK)],
+        OperationKind::WriteOff(debtor) => {
+            vec![effect(Pay, &POOL, &BANK), effect(Cancel, &debtor, &BANK)]
+        }
+        OperationKind::PayOut { to, .. } => vec![effect(Pay, &BANK, &to)],
+        OperationKind::Provision => vec![effect(Pay, &BANK, &POOL)],
+        OperationKind::TakeBack => vec![effect(Pay, &POOL, &BANK)],
+        _ => Vec::new(),
+    })
+}
+
 async fn operate(call: Call, body: OperationRequest) -> Result<OperationResponse, Problem> {
-    let reference = call.reference_or(body.reference)?.0;
-    let Call { app, by, .. } = call;
+    let operation @ Operation { currency, amount, .. } = draft(&call, &body).await?;
+    let _guard = Box::pin(settlements::admit_manual(&call.app, &operation)).await?;
+    post_operation(&call.app, &call.by, operation, body.memo, body.slip).await?;
+    Ok(OperationResponse { currency: currency.code(), amount_minor: amount.minor() })
+}
+
+async fn draft(call: &Call, body: &OperationRequest) -> Result<Operation, Problem> {
+    let (app, reference) = (&*call.app, call.reference_or(body.reference.clone())?.0);
     let owner = match &body.account {
-        Some(account) => Some(find(&app, account).await?),
+        Some(account) => Some(find(app, account).await?),
         None => None,
     };
     if body.to.is_some() && !matches!(body.kind, Kind::Transfer) {
         return Err(Problem::input("`to` is only valid for a transfer: omit it"));
     }
     let paid = match &body.to {
-        Some(account) => Some(find_payee(&app, account, reference).await?),
+        Some(account) => Some(find_payee(app, account, reference).await?),
         None => None,
     };
     let customer = || {
@@ -77,7 +124,7 @@ async fn operate(call: Call, body: OperationRequest) -> Result<OperationResponse
             let (Some(author), Some(serial)) = (&body.author, body.grant) else {
                 return Err(Problem::input("paying out needs the author and the grant"));
             };
-            let author = parse_author(&app, author)?.key;
+            let author = parse_author(app, author)?.key;
             OperationKind::PayOut { author, serial: Serial(serial), to: customer()? }
         }
         Kind::TakeBack => OperationKind::TakeBack,
@@ -99,11 +146,7 @@ async fn operate(call: Call, body: OperationRequest) -> Result<OperationResponse
         (None, Some(currency)) => parse_currency(currency).map_err(Problem::input)?,
         (None, None) => return Err(Problem::input("this operation needs a currency")),
     };
-    let amount = amount(body.amount_minor)?;
-    let operation = Operation { kind, currency, amount, reference };
-    let _guard = Box::pin(settlements::admit_manual(&app, &operation)).await?;
-    post_operation(&app, &by, operation, body.memo, body.slip).await?;
-    Ok(OperationResponse { currency: currency.code(), amount_minor: amount.minor() })
+    Ok(Operation { kind, currency, amount: amount(body.amount_minor)?, reference })
 }
 
 /// Posts a money movement entered by staff. A deposit or withdrawal is also recorded in the

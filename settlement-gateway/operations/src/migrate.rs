@@ -7,6 +7,9 @@ mod holds;
 mod recovery_records;
 
 use crate::dto::upgrade::Upgrade;
+use hundi_gateway_external::external;
+use hundi_gateway_payments::accounts::receipts;
+use hundi_gateway_runtime::bank::handle::AskBankError;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::access::MANAGE_FUNDS;
 use hundi_gateway_service::command::{Call, Command, act, read};
@@ -66,11 +69,25 @@ pub async fn run(app: &Service) -> Result<(), Problem> {
         app.bank.handle(vec![Input::Upgrade]).await?;
     }
     holds::adopt_funded(app).await?;
+    adopt_debts(app).await?;
     let key = converted_key(app).await?;
     if app.with_db(move |db| CONVERTED.get(db, &key)).await?.is_none() {
         holds::adopt_bills(app).await?;
         recovery_records::import(app).await?;
         app.with_db(move |db| CONVERTED.add(db, &key, None, FORMAT)).await?;
+    }
+    Ok(())
+}
+
+/// Hands the journal the cash and external debts that earlier releases collected by themselves.
+async fn adopt_debts(app: &Service) -> Result<(), Problem> {
+    let all = [receipts::unstated_debts(app).await?, external::unstated_debts(app).await?];
+    for input in all.concat() {
+        match app.bank.handle(vec![input]).await {
+            // Another gateway has adopted the debt, and the journal has collected some of it.
+            Ok(_) | Err(AskBankError::Refused(HandleError::Operate(_))) => {}
+            Err(error) => return Err(error.into()),
+        }
     }
     Ok(())
 }

@@ -1,7 +1,6 @@
 //! Accounts, cash handling and end-of-day accounting.
 
 pub mod balance_history;
-pub mod cash_debts;
 pub mod cash_slips;
 pub mod day_close;
 mod day_totals;

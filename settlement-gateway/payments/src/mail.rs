@@ -193,7 +193,7 @@ async fn news(app: &Service, sender: Sender, now: u32) -> Result<Option<News>, P
     });
     let (village, devices) = stored.await?;
     (news.lead_days, news.devices) = (village.courier().map_or(0, Courier::lead_days), devices);
-    let owed = debts::late_totals(app, customer).await?.late_owed_minor.unwrap_or(0);
+    let owed = debts::totals(app, customer).await?.owed_minor.unwrap_or(0);
     news.funds = Amount::new(news.funds.minor().saturating_sub(owed)).unwrap_or_default();
     news.suspended_banks =
         toggles::suspended_banks(app).await?.into_iter().map(BankNumber).collect();

@@ -14,6 +14,7 @@ pub mod limits;
 pub mod lost_devices;
 pub mod online_floor;
 pub mod recalls;
+pub mod refusals;
 pub mod remittances;
 pub mod renewal;
 pub mod settlement_status;

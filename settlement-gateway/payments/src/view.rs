@@ -21,8 +21,7 @@ use hundi_journal::account::CustomerId;
 use hundi_journal::hold::Hold;
 use hundi_journal::input::{Operation, OperationKind};
 use hundi_journal::state::EntryState;
-use hundi_journal::transaction::Key;
-use hundi_ledger::id::{BankNumber, Hash};
+use hundi_ledger::id::BankNumber;
 use names::Party;
 use offline::Entries;
 
@@ -64,7 +63,7 @@ impl Source {
     /// Returns the amount of this line, in minor units.
     pub fn amount_minor(&self) -> u64 {
         match self {
-            Self::Entry(entry) => offline::amount_minor(entry),
+            Self::Entry(entry) => entry.sum().minor(),
             Self::Cleared(cleared) => cleared.payment.amount.minor(),
             Self::Transfer(Transfer { minor, .. }) | Self::Clearing { minor, .. } => *minor,
         }
@@ -91,30 +90,16 @@ impl Source {
     }
 }
 
-/// Returns the entry that a transaction settles, refunds or returns.
-pub fn entry_id(key: &Key) -> Option<Hash> {
-    match *key {
-        Key::Settle(id)
-        | Key::Refund(id)
-        | Key::Return(id)
-        | Key::Provisional(id)
-        | Key::Review(id)
-        | Key::Reverse(id) => Some(id),
-        Key::Operation(_)
-        | Key::Grant(..)
-        | Key::Release(..)
-        | Key::Suspense(..)
-        | Key::Clearing(..)
-        | Key::ClearingPaid(..) => None,
-    }
-}
-
 /// One entry or transfer, with the payment that it belongs to.
 #[derive(Debug)]
 pub struct View {
     pub payment: Payment,
     /// The status of this line alone.
     pub status: PaymentStatus,
+    /// Whether this is the earliest of its payment's lines that the bank has.
+    pub is_first: bool,
+    /// For a payment that a device of this bank has signed, the `standing` of the whole.
+    pub standing: Option<&'static str>,
     /// For a refund, the line that it refunds.
     pub refund_of: Option<String>,
     /// For a refund, its ID, the same for both parties.
@@ -133,6 +118,8 @@ impl View {
         Self {
             status: payment.status_of(id),
             payment,
+            is_first: true,
+            standing: None,
             refund_of: None,
             refund_id: None,
             hold: None,

@@ -55,6 +55,14 @@ pub async fn normalise(app: &Service, path: &mut String, body: &mut Value) -> Re
     Ok(())
 }
 
+/// Like [`resolve`], for a filter that may be absent.
+pub async fn resolve_any(app: &Service, text: Option<&str>) -> Result<Option<CustomerId>, Problem> {
+    match text {
+        Some(text) => resolve(app, text).await.map(Some),
+        None => Ok(None),
+    }
+}
+
 /// Returns the ID of the account that `text` names. Other text is returned unchanged.
 pub async fn canonical(app: &Service, text: &str) -> Result<String, Problem> {
     if AccountNumber::resembles(text) || pasted::parse::<CustomerId>(text).is_ok() {

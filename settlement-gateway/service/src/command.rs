@@ -15,6 +15,7 @@ use futures::future::BoxFuture;
 use futures::{FutureExt, TryFutureExt};
 use hundi_gateway_types::base::id::OperationId;
 use hundi_gateway_types::dto::change_requests::ApprovalReason;
+use hundi_gateway_types::dto::effects::Effect;
 use hundi_gateway_types::dto::integrations::ApiScope;
 use hundi_gateway_types::dto::staff::Role;
 use hundi_node_runtime::api::openapi::{
@@ -130,8 +131,8 @@ pub struct Command<By: Caller = Principal> {
     pub grants_access: fn(&str, &Value) -> Option<String>,
     /// A custom approval policy, for decisions that depend on more than the request body.
     pub approval_policy: Option<ApprovalPolicy>,
-    /// Refuses a change request that is bound to fail, before it waits for approval.
-    pub precheck: Option<Precheck>,
+    /// Says what the change would do to money, or refuses one that is bound to fail.
+    preview: Option<Preview>,
     accepts_body: fn(&[u8]) -> bool,
     run: Handler<By>,
 }
@@ -145,8 +146,9 @@ pub type ApprovalPolicy = for<'a> fn(
     &'a Value,
 ) -> BoxFuture<'a, Result<Option<ApprovalReason>, Problem>>;
 
-/// Validates a request body without changing anything.
-pub type Precheck = for<'a> fn(&'a Service, &'a Value) -> BoxFuture<'a, Result<(), Problem>>;
+/// A type-erased function from a request's context and JSON body to its effects.
+type Preview = Box<dyn Fn(Call, &[u8]) -> EffectsFuture + Send + Sync>;
+type EffectsFuture = BoxFuture<'static, Result<Vec<Effect>, Problem>>;
 
 /// A type-erased handler that decodes the raw input and returns the response future.
 type Handler<By> = Box<dyn Fn(Call<By>, Vec<u8>) -> Result<ResponseFuture, Problem> + Send + Sync>;
@@ -379,7 +381,7 @@ impl<By: Caller> Command<By> {
             is_payment: false,
             is_repeatable: false,
             approval_policy: None,
-            precheck: None,
+            preview: None,
             is_direct: false,
             requires_approval: false,
             is_retryable: true,
@@ -501,9 +503,27 @@ impl Command {
         Self { approval_policy: Some(policy), ..self }
     }
 
-    /// Validates a change request before it waits for approval. The handler must validate it again.
-    pub fn with_precheck(self, precheck: Precheck) -> Self {
-        Self { precheck: Some(precheck), ..self }
+    /// States the change's effects on money, for its form and its checker. `preview` changes
+    /// nothing, and may refuse a change that is bound to fail. The handler must validate it again.
+    pub fn with_preview<B, F>(self, preview: impl Fn(Call, B) -> F + Send + Sync + 'static) -> Self
+    where
+        B: DeserializeOwned,
+        F: Future<Output = Result<Vec<Effect>, Problem>> + Send + 'static,
+    {
+        // The handler explains a malformed body.
+        let preview = move |call, body: &[u8]| match serde_json::from_slice(body) {
+            Ok(body) => preview(call, body).boxed(),
+            Err(_) => futures::future::ok(Vec::new()).boxed(),
+        };
+        Self { preview: Some(Box::new(preview)), ..self }
+    }
+
+    /// Returns the effects that the change would have now.
+    pub async fn preview(&self, call: Call, body: &[u8]) -> Result<Vec<Effect>, Problem> {
+        match &self.preview {
+            Some(preview) => preview(call, body).await,
+            None => Ok(Vec::new()),
+        }
     }
 
     /// Returns whether `body` deserialises as the command's request type.

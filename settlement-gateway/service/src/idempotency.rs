@@ -42,7 +42,7 @@ impl IdempotencyScope {
         self.hash(customer_scope(who), key).map(OperationId)
     }
 
-    fn hash(self, scope: &str, key: Option<&[u8]>) -> Result<[u8; 16], Problem> {
+    pub(crate) fn hash(self, scope: &str, key: Option<&[u8]>) -> Result<[u8; 16], Problem> {
         let key = key.map(<[u8]>::trim_ascii).filter(|key| (1..=BYTES_MAX).contains(&key.len()));
         let key = key.ok_or_else(|| {
             let detail = format!(
@@ -66,11 +66,9 @@ impl IdempotencyScope {
 }
 
 /// Returns the customer's ID without its prefix. The prefix changes from `account:` to `holder:`
-/// when a customer gains a password login, and a retry after that must still get the same ID. An API
-/// key that is limited to accounts has its own namespace.
+/// when a customer gains a password login, and a retry after that must still get the same ID.
 pub fn customer_scope(who: &Customer) -> &str {
-    let id = who.key.split_once(':').map_or(&*who.key, |(_, number)| number);
-    who.reach.idempotency_scope.as_deref().unwrap_or(id)
+    who.key.split_once(':').map_or(&*who.key, |(_, number)| number)
 }
 
 /// Names the rights with which a customer calls: an API key's ID, `device` for a wallet's login, or
@@ -115,17 +113,15 @@ impl KeyedRequest {
             is_repeatable: false,
         })
     }
+}
 
-    /// Returns the body with an added `reference` derived from the idempotency key, if the endpoint
-    /// accepts one. The ledger then deduplicates the request permanently, even after a restore from
-    /// backup.
-    pub fn with_reference(&self, command: &Command, body: &[u8]) -> Option<Vec<u8>> {
-        let mut json: Value = serde_json::from_slice(body).ok()?;
-        json.as_object_mut()?
-            .insert("reference".to_owned(), PaymentId(self.fingerprint).to_string().into());
-        let is_valid = command.input == InputKind::Json && command.accepts_body(body);
-        Some(json.to_string().into_bytes()).filter(|it| is_valid && command.accepts_body(it))
-    }
+/// Returns the body with an added `reference`, if the endpoint accepts one. The journal then
+/// deduplicates the request permanently, even after a restore from backup.
+pub fn with_reference(command: &Command, body: &[u8], reference: [u8; 16]) -> Option<Vec<u8>> {
+    let mut json: Value = serde_json::from_slice(body).ok()?;
+    json.as_object_mut()?.insert("reference".to_owned(), PaymentId(reference).to_string().into());
+    let is_valid = command.input == InputKind::Json && command.accepts_body(body);
+    Some(json.to_string().into_bytes()).filter(|it| is_valid && command.accepts_body(it))
 }
 
 /// Adds the `Idempotency-Key` header to an OpenAPI operation.

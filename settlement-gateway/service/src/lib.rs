@@ -16,6 +16,7 @@ pub mod cache;
 pub mod command;
 pub mod current_customer;
 pub mod domain_state;
+pub mod effects;
 pub mod error;
 pub mod idempotency;
 pub mod input;

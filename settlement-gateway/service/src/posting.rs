@@ -7,6 +7,7 @@ pub mod kill_switches;
 pub mod lookup;
 pub mod order_log;
 pub mod post;
+pub mod references;
 pub mod review_holds;
 pub mod toggles;
 pub mod transfer;

@@ -11,9 +11,9 @@ use hundi_journal::account::CustomerId;
 /// The limits of a customer's credential. The default, which sessions have, limits nothing.
 #[derive(Clone, Debug, Default)]
 pub struct Reach {
-    /// For a key that is limited to accounts, the namespace of its idempotency keys. Only keys with
-    /// the same accounts share it, so a retry never returns an object of another account.
-    pub(crate) idempotency_scope: Option<String>,
+    /// For a key that is limited to accounts, the namespace that its idempotency keys had before
+    /// journal format 14.
+    pub(crate) earlier_scope: Option<String>,
     /// All of the owner's accounts, if the key is limited to some.
     owner_accounts: Option<Vec<CustomerId>>,
     /// Whether the owner's phone number and minors are hidden.
@@ -57,7 +57,7 @@ impl Customer {
         }
         allowed.sort();
         let scope = format!("{} {}", self.key, allowed.join(" "));
-        self.reach.idempotency_scope = Some(blake3::hash(scope.as_bytes()).to_hex().to_string());
+        self.reach.earlier_scope = Some(blake3::hash(scope.as_bytes()).to_hex().to_string());
     }
 
     /// Returns all of the person's accounts, even those that their API key cannot use. This is for

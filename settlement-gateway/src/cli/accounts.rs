@@ -334,7 +334,8 @@ pub(super) fn execute(
             let amount = amount.map(|amount| parse_amount(&amount, currency)).transpose();
             let amount = amount.map_err(Failure::usage)?;
             let amount = amount.map_or(String::new(), |it| format!("&amount_minor={}", it.minor()));
-            let part = format!("/payments?{}{amount}", page_query(from, to, before, limit));
+            let part =
+                format!("/payments?whole=true&{}{amount}", page_query(from, to, before, limit));
             payment::list(&get_subresource(client, &account, &part)?, currency)
         }
         AccountCommand::Export(args) => backup::export(home, client, args),

@@ -75,7 +75,7 @@ fn export_file(
     let from = from.map_or(String::new(), |from| format!("?from={from}"));
     let path = format!("/v1/clearings/{bank}{from}");
     let exported: Response<Clearings> = client.post(&path, &Done {})?;
-    if exported.clearings.is_empty() {
+    if exported.clearings.is_empty() && exported.refusals == 0 {
         return Ok(Report::answered(format!("there is nothing new for bank {bank}\n"), &exported));
     }
     let contents = container::decode(&client.read(&path)?);
@@ -83,7 +83,7 @@ fn export_file(
     container::write_file(file, contents.items.iter().map(Vec::as_slice))
         .with_context(|| format!("cannot write {}", file.display()))
         .map_err(Failure::lacks)?;
-    let mut shown = lines(&exported.clearings)?;
+    let mut shown = lines(&exported)?;
     shown += &format!(
         "wrote {}: send it to bank {bank} to import with `clearing take`\n",
         file.display()
@@ -102,7 +102,7 @@ fn import_file(client: &Client, file: &Path) -> Result<Report, Failure> {
     let is_clearing = |item: &Vec<u8>| item.first() == Some(&CLEARING_TAG);
     let (clearings, certificates): (Vec<_>, Vec<_>) =
         contents.items.into_iter().partition(is_clearing);
-    let mut imported = Vec::new();
+    let mut imported = Clearings { clearings: Vec::new(), refusals: 0 };
     // Send one request even if the file has no clearing batches, so that the gateway reports why
     // the file is invalid.
     let parts = clearings.chunks(IMPORT_BATCH_SIZE).chain(clearings.is_empty().then_some(&[][..]));
@@ -110,12 +110,13 @@ fn import_file(client: &Client, file: &Path) -> Result<Report, Failure> {
         let items = certificates.iter().chain(part).map(Vec::as_slice);
         let part = container::encode(items).context("the file").map_err(Failure::usage)?;
         let answer: Clearings = client.write("/v1/clearings", &part)?;
-        imported.extend(answer.clearings);
+        imported.clearings.extend(answer.clearings);
+        imported.refusals = answer.refusals;
     }
-    Ok(Report::answered(lines(&imported)?, &Clearings { clearings: imported }))
+    Ok(Report::answered(lines(&imported)?, &imported))
 }
 
-fn lines(clearings: &[Clearing]) -> Result<String, Failure> {
+fn lines(Clearings { clearings, refusals }: &Clearings) -> Result<String, Failure> {
     let line = |clearing: &Clearing| {
         let Clearing { from, to, number, payments, currency, amount_minor, known } = clearing;
         let amount = show_signed(*amount_minor, parse_currency(currency).map_err(Failure::lacks)?);
@@ -124,5 +125,7 @@ fn lines(clearings: &[Clearing]) -> Result<String, Failure> {
             "clearing {number} of bank {from} to bank {to}: {amount} for {payments} payments{known}\n"
         ))
     };
-    clearings.iter().map(line).collect()
+    let refused =
+        (*refusals > 0).then(|| Ok(format!("refused sales to be paid back: {refusals}\n")));
+    clearings.iter().map(line).chain(refused).collect()
 }

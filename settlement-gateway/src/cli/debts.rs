@@ -60,7 +60,6 @@ pub(super) fn execute(client: &Client, command: DebtsCommand) -> Result<Report, 
                     "no unpaid sales\n"
                 };
             }
-            shown += next_step(&all.debts);
             return Ok(Report::answered(shown, &all));
         }
         Some(Decision::Charge { overdue: true, why, .. }) => {
@@ -90,16 +89,6 @@ pub(super) fn execute(client: &Client, command: DebtsCommand) -> Result<Report, 
     Ok(Report::answered(shown + &left, &open))
 }
 
-/// Names the decisions that the held debts allow.
-fn next_step(debts: &[PaymentDebt]) -> &'static str {
-    let held = debts.iter().filter(|it| it.hold_reason.is_some());
-    match held.map(|it| it.paid_by.is_none()).max() {
-        Some(true) => "Decide the held ones with `debts charge`, `pay`, `deny` or `write-off`.\n",
-        Some(false) => "Decide the held ones with `debts charge` or `write-off`.\n",
-        None => "",
-    }
-}
-
 fn list(client: &Client, query: &str) -> Result<Response<PaymentDebts>, Failure> {
     Ok(client.get_all(&format!("/v1/debts{query}"), "debts")?)
 }
@@ -108,7 +97,9 @@ fn list(client: &Client, query: &str) -> Result<Response<PaymentDebts>, Failure>
 pub(super) fn format_status(debt: &PaymentDebt) -> String {
     let currency = parse_currency(&debt.currency).ok();
     let money = |minor| currency.map_or(format!("{minor} minor units"), |it| show(minor, it));
+    let is_refused = debt.cause == "refused_sale";
     let state = match &debt.hold_reason {
+        None if is_refused && debt.name.is_none() => "awaited from its bank".to_owned(),
         Some(reason) => format!("held for staff: {}", reason.replace('_', " ")),
         None if debt.status == "rejected" => "rejected as late".to_owned(),
         None => "collected as money arrives".to_owned(),
@@ -116,10 +107,11 @@ pub(super) fn format_status(debt: &PaymentDebt) -> String {
     let (unpaid, whole) = (money(debt.owed_minor + debt.set_aside_minor), money(debt.amount_minor));
     let mut shown = match debt.paid_by {
         Some(_) => format!("{unpaid} of {whole} owed to the bank, {state}"),
+        None if is_refused => format!("{unpaid} of {whole} refused and owed back, {state}"),
         None => format!("{unpaid} of {whole} unpaid, {state}"),
     };
     if debt.set_aside_minor > 0 {
-        shown += &format!("\n  {} of the payer's money is set aside", money(debt.set_aside_minor));
+        shown += &format!("\n  {} is set aside", money(debt.set_aside_minor));
     }
     match debt.paid_by.as_deref() {
         Some("cover") => shown + "\n  the payee was paid under its cover",
@@ -131,8 +123,13 @@ pub(super) fn format_status(debt: &PaymentDebt) -> String {
 fn format_debt(debt: &PaymentDebt) -> String {
     let case = debt.case.as_ref().map(|id| format!("  case {id}\n")).unwrap_or_default();
     let refund = debt.refund_of.as_ref().map(|id| format!("  refunds {id}\n")).unwrap_or_default();
+    let verb = if debt.cause == "refused_sale" { ", owed" } else { "" };
+    let decisions = match debt.hold_reason {
+        Some(_) => format!("  decide with `debts {}`\n", debt.actions.join("|")),
+        None => String::new(),
+    };
     format!(
-        "{}\n  {}\n  signed {} by {}\n  to {}, waiting since {}\n{refund}{case}",
+        "{}\n  {}\n  signed {}{verb} by {}\n  to {}, waiting since {}\n{refund}{case}{decisions}",
         debt.id,
         format_status(debt),
         show_moment(debt.signed_at),

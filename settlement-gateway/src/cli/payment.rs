@@ -37,8 +37,16 @@ pub(super) fn show(client: &Client, id: &str) -> Result<Report, Failure> {
     let currency = parse_currency(&payer.currency).map_err(Failure::lacks)?;
     let mut shown = format!(
         "{}  {}\nsigned   {}\nfrom     {}\n",
-        show_money(entry.sum_minor, currency),
-        entry.standing.replace('_', " "),
+        show_money(booked.as_ref().map_or(entry.sum_minor, |it| it.whole.total_minor), currency),
+        match &booked {
+            Ok(it)
+                if !it.whole.legs.is_empty()
+                    || it.whole.status_reason == Some(StatusReason::Declined) =>
+            {
+                it.whole.status_reason.map_or_else(|| "settled".to_owned(), describe_reason)
+            }
+            _ => entry.standing.replace('_', " "),
+        },
         show_moment(entry.created_at),
         describe_device(client, &entry.author),
     );
@@ -51,10 +59,8 @@ pub(super) fn show(client: &Client, id: &str) -> Result<Report, Failure> {
     if let Ok(booked) = &booked {
         shown += &describe_whole(booked, currency);
     }
-    if entry.standing == "contested"
-        && let Ok(debt) = client.get(&format!("/v1/debts/{id}"))
-    {
-        shown += &format!("late     {}\n", super::debts::format_status(&debt));
+    if let Ok(debt) = client.get(&format!("/v1/debts/{id}")) {
+        shown += &format!("owed     {}\n", super::debts::format_status(&debt));
     }
     if entry.refused {
         shown += "the payee's phone has refused it\n";
@@ -86,9 +92,6 @@ fn describe_whole(booked: &Booked, currency: Currency) -> String {
     let whole = &booked.whole;
     if let Some(minor) = whole.covered_minor {
         shown += &format!("covered  {} by the shop's cover\n", sum(minor));
-    }
-    if !whole.legs.is_empty() {
-        shown += &format!("total    {}\n", sum(whole.total_minor));
     }
     for leg in &whole.legs {
         let why = leg.status_reason.map_or_else(|| "paid".to_owned(), describe_reason);
@@ -123,7 +126,7 @@ fn booked_report(client: &Client, booked: &Response<Booked>) -> Result<Report, F
     };
     let mut shown = format!(
         "{}  {state}, {way}\npaid     {}\nfrom     {payer}\nto       {}, {}\n",
-        show_money(paid.amount_minor, currency),
+        show_money(if way == "offline" { whole.total_minor } else { paid.amount_minor }, currency),
         show_moment(paid.at),
         paid.to_name,
         paid.to,

@@ -15,19 +15,24 @@ use hundi_gateway_service::command::{Call, Caller, Command, InputKind, Reply};
 use hundi_gateway_service::current_customer::CurrentCustomer;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::idempotency::IdempotencyScope::Creation;
+use hundi_gateway_service::idempotency::keyed;
 use hundi_gateway_service::idempotency::replay::{self, KeyedRequest};
 use hundi_gateway_service::input::RawBody;
+use hundi_gateway_service::posting::references;
 use hundi_gateway_service::rbac::Principal;
-use hundi_gateway_service::{Service, idempotency};
+use hundi_gateway_service::{Service, account_ref, idempotency};
 use hundi_gateway_storage::db::integrations::Key;
+use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::base::id::OperationId;
 use hundi_gateway_types::dto::change_requests::REASON_HEADER;
 use hundi_node::api::openapi::{File, Routes, Schemas};
+use serde_json::Value;
 use std::collections::HashMap;
 use std::sync::Arc;
 use utoipa::openapi::path::Operation;
 
-mod api_keys;
+/// The owner of the idempotency keys of the admin API.
+const BANK_KEYS: &str = "keys";
 
 /// Builds the routes of the admin API's endpoints. Authentication middleware must run first and add
 /// the caller (`Principal`) to the request extensions.
@@ -112,39 +117,40 @@ async fn run_admin_command(
         Some(key) => format!("key:{}", key.id),
         None => format!("staff:{}", call.by.login()),
     };
-    let api_key =
-        request.extensions().get::<Key>().filter(|_| command.is_change).map(|it| it.id.clone());
-    let (uri, header) =
-        (request.uri().clone(), request.headers().get(idempotency::HEADER).cloned());
-    let (keyed, input) = read_keyed_input(command, &caller, request).await?;
-    let keyed = keyed.filter(|_| !idempotency::has_reference(&input));
-    let shared = match (&keyed, &api_key, header) {
-        (Some(own), Some(_), Some(header)) => {
-            api_keys::shared_identity(&call.app, own, (uri.path(), header.as_bytes()), &input)
-                .await?
+    let (path, key) = (request.uri().path().to_owned(), idempotency_key(command, &request));
+    let (app, input) = (Arc::clone(&call.app), read_input(command.input, request).await?);
+    let Some(key) = key.filter(|_| !idempotency::has_reference(&input)) else {
+        return approvals::api_keys::execute(command, call, input, reason).await.map(Reply::from);
+    };
+    // Each credential has its own cached responses, but all share the bank's references.
+    let own = KeyedRequest::new(&caller, &path, &key, &input)?;
+    let before = KeyedRequest::new(BANK_KEYS, &path, &key, &input)?.fingerprint;
+    let mut canonical = path;
+    account_ref::normalise(&app, &mut canonical, &mut Value::Null).await?;
+    let shared = KeyedRequest::new(BANK_KEYS, &canonical, &key, &input)?;
+    let input = match idempotency::with_reference(command, &input, shared.id) {
+        Some(_) => {
+            let reference =
+                references::earlier_or(&app, shared.id, [own.fingerprint, before]).await?;
+            idempotency::with_reference(command, &input, reference).unwrap_or(input)
         }
-        _ => None,
+        None => input,
     };
-    let input = shared
-        .as_ref()
-        .or(keyed.as_ref())
-        .and_then(|it| it.with_reference(command, &input))
-        .unwrap_or(input);
-    let app = Arc::clone(&call.app);
-    let work = Box::pin(approvals::api_keys::execute(command, call, input, reason));
+    let mut work: replay::Work =
+        Box::pin(approvals::api_keys::execute(command, call, input, reason));
     // A grant has no ledger reference, so a retry under another key needs the first response.
-    let work: replay::Work = match shared.filter(|_| command.path == "/v1/grants") {
-        Some(it) => Box::pin(replay::once(
-            Arc::clone(&app),
-            KeyedRequest { id: it.fingerprint, ..it },
-            work,
-        )),
-        None => work,
-    };
-    Ok(Reply::from(match keyed {
-        Some(keyed) => replay::once(app, keyed, work).await?,
-        None => work.await?,
-    }))
+    if command.path == "/v1/grants" {
+        work = Box::pin(replay::once(Arc::clone(&app), shared, work));
+    }
+    match replay::once(app, own, work).await {
+        Err(problem) if problem.has_code(ErrorCode::ReferenceUsed) => Err(keyed::bare()),
+        done => done.map(Reply::from),
+    }
+}
+
+fn idempotency_key<By: Caller>(command: &Command<By>, request: &Request) -> Option<Vec<u8>> {
+    let key = request.headers().get(idempotency::HEADER).filter(|_| command.is_change);
+    key.map(|it| it.as_bytes().to_vec())
 }
 
 /// Runs a customer API request that creates an object. The idempotency key is optional for such
@@ -154,32 +160,22 @@ async fn run_creation(
     call: Call<CurrentCustomer>,
     request: Request,
 ) -> Result<Vec<u8>, Problem> {
-    let (keyed, input) =
-        read_keyed_input(command, idempotency::customer_scope(&call.by), request).await?;
-    let Some(keyed) = keyed else { return command.execute(call, input).await };
+    let (path, key) = (request.uri().path().to_owned(), idempotency_key(command, &request));
+    let input = read_input(command.input, request).await?;
+    let Some(key) = key else { return command.execute(call, input).await };
+    let keyed = KeyedRequest::new(idempotency::customer_scope(&call.by), &path, &key, &input)?;
+    let id =
+        references::earlier_or(&call.app, keyed.id, references::of_creation(&path, &key, &call.by))
+            .await?;
     let (app, account) = (Arc::clone(&call.app), call.by.accounts.first().map(|(it, _)| it.0));
     let credential = idempotency::credential(&call.by);
-    let work = command.execute(Call { number: Some(OperationId(keyed.id)), ..call }, input);
+    let work = command.execute(Call { number: Some(OperationId(id)), ..call }, input);
     replay::once(
         app,
         KeyedRequest { account, credential, is_repeatable: command.is_repeatable, ..keyed },
         Box::pin(work),
     )
     .await
-}
-
-/// Reads a request's input. For a write with an idempotency key, also derives the identity used to
-/// detect retries.
-async fn read_keyed_input<By: Caller>(
-    command: &Command<By>,
-    caller: &str,
-    request: Request,
-) -> Result<(Option<KeyedRequest>, Vec<u8>), Problem> {
-    let key = request.headers().get(idempotency::HEADER).filter(|_| command.is_change).cloned();
-    let uri = request.uri().clone();
-    let input = read_input(command.input, request).await?;
-    let keyed = key.map(|key| KeyedRequest::new(caller, uri.path(), key.as_bytes(), &input));
-    Ok((keyed.transpose()?, input))
 }
 
 /// Runs a customer's request. If an account has too little money, the error says where the rest is.
@@ -193,6 +189,10 @@ async fn run_explaining_funds(
         Err(problem) if problem.short_account.is_some() => {
             Err(Box::pin(reserves::explain_to_customer(&app, &me, problem)).await)
         }
+        // The original may be of an account that this key must not see.
+        Err(problem) if me.reach.is_limited() && problem.has_code(ErrorCode::KeyUsed) => {
+            Err(keyed::bare())
+        }
         done => done,
     }
 }
@@ -205,8 +205,12 @@ async fn run_customer_command(
     if command.idempotency == Some(Creation) {
         return Box::pin(run_creation(command, call, request)).await.map(Reply::from);
     }
-    let key = request.headers().get(idempotency::HEADER).map(|key| key.as_bytes());
-    let number = command.idempotency.map(|kind| kind.derive_id(key, &call.by)).transpose()?;
+    let (key, mut number) = (idempotency_key(command, &request), None);
+    if let Some(kind) = command.idempotency {
+        let OperationId(id) = kind.derive_id(key.as_deref(), &call.by)?;
+        let before = references::of_limited_key(kind, key.as_deref(), &call.by);
+        number = Some(OperationId(Box::pin(references::earlier_or(&call.app, id, before)).await?));
+    }
     let (call, input) = (Call { number, ..call }, read_input(command.input, request).await?);
     if command.is_payment {
         complaints::run_recording_rejection(command, call, input).await

@@ -6,7 +6,7 @@ use crate::text::one_line;
 use crate::{Statement, WriteError};
 
 /// Number of columns. Consumers read them by position, so add new ones at the end.
-const COLUMNS: usize = 14;
+const COLUMNS: usize = 15;
 
 const HEADER: [&str; COLUMNS] = [
     "Date",
@@ -23,6 +23,7 @@ const HEADER: [&str; COLUMNS] = [
     "Refund of",
     "In on that day",
     "Out on that day",
+    "Offline payment",
 ];
 
 /// Renders the statement with a byte order mark, which Excel needs to detect UTF-8.
@@ -34,7 +35,8 @@ pub(crate) fn write(statement: &Statement) -> Result<Vec<u8>, WriteError> {
         let (number, name) = (&cell(&account.account), &cell(&account.name));
         let balance = |file: &mut String, day: &str, what: &str, minor: i64| {
             let sum = money.plain(minor);
-            let row = [day, "", what, "", "", "", &sum, money.code, number, name, "", "", "", ""];
+            let row =
+                [day, "", what, "", "", "", &sum, money.code, number, name, "", "", "", "", ""];
             push(file, row);
         };
         balance(&mut file, &statement.from, "Opening balance", account.opening_minor);
@@ -47,8 +49,21 @@ pub(crate) fn write(statement: &Statement) -> Result<Vec<u8>, WriteError> {
             let came_in = &total(whole.map(|day| day.in_minor));
             let went_out = &total(whole.map(|day| day.out_minor));
             let row = [
-                day, time, what, who, memo, sum, left, code, number, name, id, of, came_in,
+                day,
+                time,
+                what,
+                who,
+                memo,
+                sum,
+                left,
+                code,
+                number,
+                name,
+                id,
+                of,
+                came_in,
                 went_out,
+                &cell(&line.payment_id),
             ];
             push(&mut file, row);
         }

@@ -99,9 +99,12 @@ pub struct Line {
     /// Whether the bank's staff made this transfer, and not the customer.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub by_bank: bool,
-    /// The id of the online payment that this line refunds, fully or partly.
+    /// The id of the payment that this line refunds, fully or partly.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub refund_of: String,
+    /// The id of the whole offline payment that this line pays, refunds or collects for.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub payment_id: String,
     /// The amount in minor units: positive for a credit, negative for a debit.
     pub change_minor: i64,
     /// The balance after this transaction, in minor units.

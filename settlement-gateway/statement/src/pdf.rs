@@ -40,6 +40,7 @@ mod tests {
             slip: String::new(),
             recovered: false,
             refund_of: String::new(),
+            payment_id: String::new(),
             by_bank: false,
             change_minor: -500,
             balance_minor: 500,

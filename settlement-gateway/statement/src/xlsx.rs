@@ -200,6 +200,7 @@ fn write_account(
         ("Balance", width_of_sums(&money, balances)),
         ("Id", width(account.lines.iter().map(|line| &*line.id), 6, 68)),
         ("Refund of", width(account.lines.iter().map(|line| &*line.refund_of), 10, 68)),
+        ("Offline payment", width(account.lines.iter().map(|line| &*line.payment_id), 16, 68)),
     ];
     let about = format!("{}  ·  {}", in_fours(&account.account), money.code);
     write_header(sheet, statement, &account.name, &about, &columns, looks)?;
@@ -221,9 +222,13 @@ fn write_account(
         sheet.write_datetime_with_format(row, 1, &time, &looks.time)?;
         sheet.write_string_with_format(row, 2, line.stable_label(), &looks.text)?;
         let mut height = 1;
-        for (column, text) in
-            [(3, &line.other), (4, &line.memo), (7, &line.id), (8, &line.refund_of)]
-        {
+        for (column, text) in [
+            (3, &line.other),
+            (4, &line.memo),
+            (7, &line.id),
+            (8, &line.refund_of),
+            (9, &line.payment_id),
+        ] {
             let text = shorten(&one_line(text), CELL_MAX);
             height = height.max(lines_of(&text, columns[column].1));
             sheet.write_string_with_format(row, column as u16, text, &looks.text)?;

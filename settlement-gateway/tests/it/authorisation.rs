@@ -288,8 +288,11 @@ fn check_key_limits(bank: &Bank, world: &World) {
     // A retry never returns a payment from another account.
     let paid =
         [owner, &key, &world.limited_key()].map(|it| it.move_by("k", "/v1/payments", &payment).1);
-    assert_eq!([text(&paid[0]["from"]), text(&paid[1]["from"])], [&*values["owner"], &**second]);
-    assert_eq!(paid[2]["id"], paid[1]["id"]);
+    assert_eq!(text(&paid[0]["from"]), values["owner"]);
+    for refused in &paid[1..] {
+        assert_eq!(refused["code"], "key-used");
+        assert!(!refused.to_string().contains(text(&paid[0]["id"])), "{refused}");
+    }
 
     // Only a key for all accounts pays as a delegate, and reads that payment.
     let (shop, _) = create_key(owner, &json!({ "refund_orders_only": true }));

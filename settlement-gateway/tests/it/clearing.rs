@@ -6,7 +6,7 @@ use crate::desk::{agree, deed, member};
 use crate::gateway::{audited, open};
 use hundi_kit::process::Process;
 use hundi_kit::{Node, init_banks};
-use hundi_ledger::id::{BankNumber, RequestId};
+use hundi_ledger::id::BankNumber;
 use hundi_people::Person;
 use serde_json::json;
 use std::path::Path;
@@ -43,8 +43,7 @@ fn have_paid(first: &Path, second: &Path) -> ([Process; 2], [Api; 2], String) {
     });
     there.ok("/v1/grants", &grant);
 
-    let request = RequestId([1; 8]).in_parts();
-    let paid = [1_500, 500].map(|minor| payer.pay_request(1, (&payee).into(), request, minor));
+    let paid = payer.pay_in_parts(&payee, [1_500, 500]);
     let lines = here.submit(&paid.map(|paid| paid.item));
     assert!(lines.iter().all(|line| line["outcome"] == "settled"), "{lines:?}");
     (processes, [here, there], path)

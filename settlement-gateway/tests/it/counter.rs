@@ -405,7 +405,7 @@ fn memo_of_refused_payment_is_discarded() {
         };
         // Paying a forged code with a different amount does not mark the real code as paid.
         let forged = self::code(&shop, &network, Some(1), u32::try_from(at).unwrap() + 600);
-        assert_eq!(pay(&poor, &forged, 1, "")["amount_minor"], 1);
+        assert_eq!(poor.move_by("first", "/v1/payments", &json!({ "to": forged, "amount_minor": 1 })).1["amount_minor"], 1);
         // Two customers try to pay one code, but only one has the funds.
         assert_eq!(pay(&poor, &code, 700, "hers")["code"], "funds");
         let (_, paid) = kiran.move_by("a", "/v1/payments", &json!({ "to": code, "amount_minor": 700 }));

@@ -141,8 +141,9 @@ fn run_table(site: &Site, core: &CoreSimulator) -> (Vec<Sent>, Vec<String>) {
             let segments =
                 parts[1].split('/').map(|it| if it.starts_with('<') { "{id}" } else { it });
             let route = Vec::from_iter(segments).join("/");
-            // The operator sends its lines for both customers, so it cannot reuse a key.
-            let is_own_key = changes.is_empty() || parts[0] == "operator";
+            // The bank sends its lines for both customers, so it cannot reuse a key.
+            let is_admin = matches!(parts[0], "bank" | "operator");
+            let is_own_key = changes.is_empty() || is_admin;
             let key = if is_own_key { new_key() } else { route.clone() };
             let (path, changes) = (fill(parts[1]), fill(changes));
             let body: Value = serde_json::from_str(&fill(parts[2])).unwrap();
@@ -154,8 +155,7 @@ fn run_table(site: &Site, core: &CoreSimulator) -> (Vec<Sent>, Vec<String>) {
                 continue;
             }
             assert!(all.iter().all(|it| it.answer != answer), "{path} returned another's {answer}");
-            let (api, is_admin) = (api.clone(), matches!(parts[0], "bank" | "operator"));
-            let sent = Sent { api, is_admin, route, key, path, body, answer };
+            let sent = Sent { api: api.clone(), is_admin, route, key, path, body, answer };
             let before = balances(staff, &me.accounts);
             assert_eq!(send(&sent.api, &sent.key, &sent.path, &sent.body), sent.answer, "{line}");
             sent.check_changes(

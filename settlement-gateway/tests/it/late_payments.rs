@@ -3,15 +3,13 @@
 use crate::client::Api;
 use crate::desk::{agree, deed, member};
 use crate::gateway::{DAY, Setup, advance, audited, balance, open, until};
-use hundi_ledger::id::RequestId;
-use hundi_people::Payee;
 use serde_json::{Value, json};
 
 fn at_a_bank(late_days: &str, test: fn(&Api)) {
     Setup::with_settings(&[("late_payment_days", late_days)]).run(|bank, _| test(bank));
 }
 
-fn column(list: &Value, field: &str) -> Value {
+pub fn column(list: &Value, field: &str) -> Value {
     list.as_array().unwrap().iter().map(|it| it[field].clone()).collect()
 }
 
@@ -110,20 +108,5 @@ fn refunds_are_decided_with_their_held_payment() {
         assert_eq!(bank.read("/v1/debts")["debts"], json!([]));
         assert_eq!([balance(bank, &hers), balance(bank, &his)], [770, 330]);
         audited(bank);
-    });
-}
-
-#[test]
-fn purchase_in_parts_is_decided_as_a_whole() {
-    at_a_bank("90", |bank| {
-        let (mut asha, _) = open(bank, "Asha", 1, 1_000, 1_000);
-        let (ravi, _) = open(bank, "Ravi", 2, 1, 1);
-        let parts = [1, 1, 2]
-            .map(|it| asha.pay_request(1, Payee::from(&ravi), RequestId([it; 8]).in_parts(), 100));
-        let ids = parts.each_ref().map(|it| it.id.to_string());
-        advance(bank, 110 * DAY);
-        bank.submit(&parts.map(|it| it.item));
-        bank.ok("/v1/debts/deny", &json!({ "entries": ids[..1] }));
-        assert_eq!(column(&bank.read("/v1/debts")["debts"], "id"), json!(ids[2..]));
     });
 }

@@ -74,6 +74,7 @@ mod restores;
 mod risk;
 mod roles;
 mod safeguards;
+mod sales;
 mod sandbox;
 mod scrape;
 mod settlements;

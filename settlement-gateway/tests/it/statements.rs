@@ -263,11 +263,8 @@ fn multi_part_offline_payment_is_one_statement_line() {
     run(|bank, public| {
         let (asha, account, mut phone) = wallet(bank, public, "Asha", 11);
         let (shop, _, shop_phone) = wallet(bank, public, "Shop", 12);
-        let [first, second] = [1, 2].map(|it| hundi_ledger::id::RequestId([it; 8]).in_parts());
-        // A wallet splits only an amount that its grant does not allow in one entry.
-        let entries = [(first, 4_000), (first, 250), (second, 30)]
-            .map(|(id, minor)| phone.pay_request(1, Payee::from(&shop_phone), id, minor).item);
-        bank.submit(&entries);
+        let [first, second] = phone.pay_in_parts(&shop_phone, [4_000, 250]);
+        bank.submit(&[first.item, second.item, phone.pay(&shop_phone, 30).item]);
         assert_eq!(line(&shop, "combined", 4_250)["line"]["balance_minor"], 104_250);
         assert_eq!(line(&shop, "combined", 30)["flow"], "income");
         let month = text(&bank.read("/v1/days")["today"])[..7].to_owned();

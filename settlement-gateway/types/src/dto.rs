@@ -13,6 +13,7 @@ pub mod change_requests;
 pub mod complaints;
 pub mod customer_details;
 pub mod days;
+pub mod effects;
 pub mod entries;
 pub mod events;
 pub mod external;

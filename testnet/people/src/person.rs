@@ -1,7 +1,7 @@
 //! A test customer: keys and a payment log, without an engine or daemon.
 
 use crate::{BANK, amount};
-use hundi_ledger::body::{GrantRequest, Payment, Plaintext, Refund};
+use hundi_ledger::body::{GrantRequest, Part, Payment, Plaintext, Refund};
 use hundi_ledger::codec::Text;
 use hundi_ledger::device_request::DeviceRequest;
 use hundi_ledger::id::{
@@ -130,6 +130,28 @@ impl Person {
         request: RequestId,
         minor: u64,
     ) -> Made {
+        self.pay_part(serial, payee, (request, None), minor)
+    }
+
+    /// Signs one sale under the first spending grant, with a part for each amount.
+    pub fn pay_in_parts<const N: usize>(&mut self, payee: &Self, amounts: [u64; N]) -> [Made; N] {
+        std::array::from_fn(|at| self.pay_part_of(payee, &amounts, at))
+    }
+
+    /// Signs the part with the index `at` of a sale whose parts have these amounts.
+    pub fn pay_part_of(&mut self, payee: &Self, amounts: &[u64], at: usize) -> Made {
+        let part = Part { place: at.try_into().unwrap(), whole: amount(amounts.iter().sum()) };
+        let group = part.written().filter(|_| amounts.len() > 1);
+        self.pay_part(1, payee.into(), (RequestId([7; 8]).in_parts(), group), amounts[at])
+    }
+
+    fn pay_part(
+        &mut self,
+        serial: u16,
+        payee: Payee,
+        (request, group): (RequestId, Option<[u8; 8]>),
+        minor: u64,
+    ) -> Made {
         let Payee { author: payee, sealing } = payee;
         let plaintext = Plaintext::Payment(Payment {
             payee,
@@ -137,7 +159,7 @@ impl Person {
             memo: Text::new("tea").unwrap(),
             category: 0,
             place: None,
-            group: None,
+            group,
         });
         self.append_entry(Kind::PAYMENT, serial, amount(minor), Some(sealing), &plaintext)
     }

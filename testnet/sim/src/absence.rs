@@ -7,7 +7,7 @@ use super::people::LIMIT;
 use super::ways::CutOff;
 use super::world::World;
 use hundi_journal::account::Account;
-use hundi_journal::debt::{Debt, Decision, HoldReason};
+use hundi_journal::debt::{Decision, HoldReason, UnpaidEntry};
 use hundi_journal::input::{Input, OperationKind};
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::money::Currency;
@@ -80,13 +80,13 @@ impl World {
     pub(super) fn decide_held_debts(&mut self, bank: u32, is_final: bool) {
         let host = &self.hosts[bank as usize];
         let at_micros = 1_000_000 * host.time(self.now_ms());
-        let is_due = |debt: &&Debt| match debt.held {
+        let is_due = |debt: &&UnpaidEntry| match debt.held {
             Some(HoldReason::Review) => {
                 is_final || self.script.is_none() && debt.entry.0[1] % 4 == 1
             }
             held => held.is_some() && (is_final || !debt.entry.0[1].is_multiple_of(4)),
         };
-        let held = host.bank.iter().flat_map(|it| it.debts()).filter(is_due);
+        let held = host.bank.iter().flat_map(|it| it.unpaid_entries()).filter(is_due);
         for entry in held.map(|debt| debt.entry).collect::<Vec<_>>() {
             let decision =
                 if entry.0[2].is_multiple_of(4) { Decision::Deny } else { Decision::Charge };

@@ -125,7 +125,9 @@ impl World {
     fn is_owed_or_denied(&self, author: &AuthorId, id: &Hash) -> bool {
         let host = self.hosts.iter().find(|host| host.number == author.bank);
         let bank = host.and_then(|host| host.bank.as_ref());
-        bank.is_some_and(|it| it.debt(id).is_some() || it.debt_decision(id) == Some(Decision::Deny))
+        bank.is_some_and(|it| {
+            it.unpaid_entry(id).is_some() || it.debt_decision(id) == Some(Decision::Deny)
+        })
     }
 
     /// Whether the key is held only by an honest device.

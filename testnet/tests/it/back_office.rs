@@ -182,13 +182,13 @@ impl BackOffice {
         // The 15-second deadline for claiming payments must leave them time to reach the bank on a
         // busy machine.
         let (mut copied, _) = self.enrol_customer("Chandra", 13, 15);
-        let paid = [1_250, 700].map(|minor| asha.pay(&ravi, minor).item);
-        self.submit(&paid);
+        let parts = asha.pay_in_parts(&ravi, [1_000, 250]).map(|it| it.item);
+        self.submit(&[&parts[..], &[asha.pay(&ravi, 700).item]].concat());
         let before = copied.log.clone();
         let first = copied.pay(&ravi, 8_000).item;
         copied.log = before;
-        let second = copied.pay(&asha, 8_000).item;
-        self.submit(&[first, second]);
+        let [second, rest] = copied.pay_in_parts(&asha, [5_000, 3_000]).map(|it| it.item);
+        self.submit(&[first, second, rest]);
         copied.author.to_string()
     }
 }

@@ -33,7 +33,7 @@ const READERS: [&str; 8] = [
     "runtime/src/recovery/restore.rs",
     // These only report on old events: their ids, and the payments rejected as late.
     "operations/src/events/feed/",
-    "payments/src/offline/late_payments.rs",
+    "payments/src/offline/late_payments/rejected.rs",
 ];
 
 /// Reports every line of shipped code that reads the format outside the allowed modules.

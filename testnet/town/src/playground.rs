@@ -324,12 +324,12 @@ impl PlaygroundState {
         for (account, _) in &self.accounts {
             let mut query = Some(String::new());
             while let Some(after) = query {
-                let path = format!("/v1/accounts/{account}/payments{after}");
+                let path = format!("/v1/accounts/{account}/payments?whole=true{after}");
                 let page: Value = self.world.gateway.client().get(&path)?;
                 let payments = page["payments"].as_array().into_iter().flatten();
                 let received = payments.filter(|it| it["direction"] == "in");
                 count += received.filter(|it| it["standing"] == "settled").count();
-                query = page["next"].as_u64().map(|next| format!("?after={next}"));
+                query = page["next"].as_u64().map(|next| format!("&after={next}"));
             }
         }
         Ok(count)

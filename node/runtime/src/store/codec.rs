@@ -9,7 +9,7 @@ use super::limits::{
 pub(super) const FORMAT: u16 = 1;
 /// Highest readable format version. All versions share the layout of format 1; higher numbers only
 /// lock out older programs.
-pub(super) const FORMAT_MAX: u16 = 13;
+pub(super) const FORMAT_MAX: u16 = 14;
 const MAGIC: &[u8; 8] = b"hundiseg";
 const FRAME_MAGIC: &[u8; 4] = b"hfrm";
 /// Header size in bytes, excluding the list of older segments and the checksum.

@@ -114,7 +114,7 @@ pub(super) async fn fetch_account(
     let this = account["devices"].as_array().into_iter().flatten().find(|it| it["is_this"] == true);
     let mut stored = json!({
         "balance": account["balance_minor"],
-        "late_owed": account["late_owed_minor"],
+        "late_owed": account["owed_minor"].as_u64().or(account["late_owed_minor"].as_u64()),
         "reserved": this.map(|it| &it["reserved_minor"]),
     });
     update(host, move |device, batch| {

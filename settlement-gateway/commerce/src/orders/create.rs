@@ -49,6 +49,7 @@ async fn create_own(call: Call, body: NewOrder) -> Result<OrderResponse, Problem
     let named = body.account.clone().or(in_currency.map(|it| it.to_string()));
     let read = || async {
         let Some(order) = find_by_key(&app, key).await? else { return Ok(None) };
+        keyed::check_reach(&me, CustomerId(order.state.account))?;
         replay(&app, order, &body).await.map(Some)
     };
     let write = || async {
@@ -56,6 +57,7 @@ async fn create_own(call: Call, body: NewOrder) -> Result<OrderResponse, Problem
         create(&app, (*account, row.currency), key, body.clone(), None).await
     };
     let order = keyed::run(read, write).await?;
+    keyed::check_reach(&me, CustomerId(order.state.account))?;
     render(&app, &order).await
 }
 

@@ -80,6 +80,7 @@ async fn create_link(call: Call, body: NewPaymentLink) -> Result<PaymentLink, Pr
     let read = || app.with_db(move |db| LINKS.get(db, &id.0));
     let link = keyed::run(read, || build(&app, &me, (id, fingerprint), body)).await?;
     let link = app.with_db(move |db| payment_links::add(db, &link)).await?;
+    keyed::check_reach(&me, CustomerId(link.account))?;
     if link.details.fingerprint != Some(fingerprint) {
         return Err(keyed::used(&format!("payment link {id}, with other details")));
     }

@@ -48,7 +48,7 @@ pub(super) fn render(order: &Order) -> Vec<OfflinePayment> {
 /// merchant's account and the payment request's ID.
 fn read_entry(bank: &Bank, id: Hash) -> Option<(Entry, [u8; 16], RequestId)> {
     let entry = bank.entry(&id)?;
-    let EntryContent::Payment { payee, request } = entry.opened? else { return None };
+    let EntryContent::Payment { payee, request, .. } = entry.opened? else { return None };
     let header = &entry.header.header;
     let (payer, merchant) =
         (bank.authors().get(&header.author.key)?, bank.authors().get(&payee.key)?);

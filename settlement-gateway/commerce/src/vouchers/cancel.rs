@@ -15,6 +15,7 @@ use hundi_gateway_service::safety::recovery_records::{self, Fact};
 use hundi_gateway_storage::db::customer_details;
 use hundi_gateway_storage::db::vouchers::{self, REDEMPTIONS, RedemptionLog, Sheet, id};
 use hundi_gateway_types::dto::change_requests::ApprovalReason;
+use hundi_gateway_types::dto::effects::{BANK, Effect, EffectKind, merged};
 use hundi_gateway_types::dto::vouchers::{RedemptionAttempt, Sheet as SheetResponse};
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::Actor;
@@ -63,6 +64,18 @@ pub(super) async fn approval_policy(
         Err(problem) if problem.is_server_error() => Err(problem),
         found => Ok(found.is_ok_and(|it| it.is_cover).then_some(ApprovalReason::Always)),
     }
+}
+
+/// States what a cancellation, or a stop, returns to the sheet's maker at once.
+pub(super) async fn preview(
+    Call { app, at, .. }: Call,
+    is_stop: bool,
+) -> Result<Vec<Effect>, Problem> {
+    let sheet = find_sheet(&app, &at).await?;
+    let hold = holds::find(&app, sheet.escrow()).await?.filter(|_| is_stop || sheet.is_cover);
+    Ok(merged(hold.map(|it| {
+        EffectKind::Release.of(BANK, it.terms.owner, it.terms.currency, it.progress.balance.minor())
+    })))
 }
 
 pub(super) async fn cancel_by_staff(

@@ -361,15 +361,20 @@ async fn pay_by_quote(
         });
         native::post(call, "/v1/quotes", body).await
     };
-    let paid = native::pay_quote(app, &payer.owner, id, Box::pin(quote)).await?;
-    if paid.terms.account != payer.account.to_string() {
+    let paid = native::pay_quote(app, &payer.owner, id, Box::pin(quote)).await;
+    // All payers of a code share its payment's ID.
+    let first = match &new.labels.code {
+        Some(_) => external::find(app, ExternalPaymentId(id)).await?,
+        None => None,
+    };
+    if let Some(paid) = first.filter(|it| it.terms.account != payer.account.to_string()) {
         return Err(Problem::conflict(if paid.status == ExternalStatus::Failed {
             "this code's payment has failed: generate a new one"
         } else {
             "another user has paid this code: generate a new one"
         }));
     }
-    Ok(paid)
+    paid
 }
 
 /// Refunds `minor` minor units of a payment, or by default all that is not yet refunded.

@@ -1,7 +1,7 @@
 //! The general ledger side of external payments: loads and commits bookings.
 //!
 //! `postings` computes a payment's transfers, `steps` books what happens after it has ended,
-//! `receivables` collects customers' debts, and `movements` books top-ups and settlements.
+//! `receivables` lists customers' debts, and `movements` books top-ups and settlements.
 
 pub(crate) mod movements;
 mod postings;
@@ -24,6 +24,7 @@ use hundi_gateway_types::dto::bookings::BookingKind;
 use hundi_gateway_types::dto::external::Status;
 use hundi_journal::account::Account;
 use hundi_journal::bank::Bank;
+use hundi_journal::debt::step_reference;
 use hundi_journal::input::{Input, Operation};
 use hundi_ledger::money::Currency;
 use hundi_rails::Record;
@@ -117,7 +118,7 @@ fn step(
 }
 
 pub(super) fn step_id(payment: ExternalPaymentId, number: u32) -> BookingId {
-    derive_id("hundi 2026 external payment step", &[&payment.0[..], &number.to_be_bytes()].concat())
+    BookingId(step_reference(&payment.0, number))
 }
 
 /// Parses the value date of a request, which must be in the last year.
@@ -145,7 +146,15 @@ fn derive_id(context: &str, key: &[u8]) -> BookingId {
 
 fn input(booking: Booking, transfers: &[Operation]) -> Input {
     let (id, at_micros) = (booking.id.0, booking.at_micros);
-    Input::Note(Fact::Booked(booking.into()).encode(id, at_micros).with_transfers(transfers))
+    // Only a later step can leave a debt, or end one.
+    let currency =
+        Currency::new(&booking.currency).ok().filter(|_| booking.kind != BookingKind::Payment);
+    let receivable = currency.and_then(|it| booking.receivable(it));
+    let fact = Fact::Booked(booking.into()).encode(id, at_micros).with_transfers(transfers);
+    match receivable {
+        Some(receivable) => Input::Owe { receivable: receivable.into(), cause: Some(fact) },
+        None => Input::Note(fact),
+    }
 }
 
 /// Commits a booking with its transfers. Returns false if the journal has one with its ID already.

@@ -55,7 +55,7 @@ pub(super) async fn create(
     // Spawn a task, so that a client disconnect cannot cancel the call to the provider. The
     // provider's reply may be the only proof that nothing was paid.
     let (recorded, is_recorded) = tokio::sync::oneshot::channel();
-    let task = Arc::clone(&app);
+    let (task, caller) = (Arc::clone(&app), Arc::clone(&me));
     let mut sending = tokio::spawn(async move {
         let done = Box::pin(record(&task, &me, id, quote, &body)).await;
         let new = done.as_ref().ok().cloned().flatten();
@@ -72,6 +72,7 @@ pub(super) async fn create(
     let failure =
         outcome.err().unwrap_or_else(|| Problem::internal("a recorded payment is missing"));
     let state = keyed::original_or(failure, || driver::load(&app, id)).await?;
+    keyed::check_reach(&caller, CustomerId(state.terms.account))?;
     let details = driver::details(&app, &state).await?;
     // A restore may have lost the details. They may also be those of an interrupted attempt, which
     // must not turn this request into an error once it has moved money.
@@ -269,6 +270,7 @@ fn transfer(
         }
     };
     Ok(Transfer {
+        key: None,
         id: PaymentId(reference),
         from,
         target: Target::Routed(

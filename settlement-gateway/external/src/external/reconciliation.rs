@@ -382,7 +382,8 @@ async fn maintain_rail(app: &Service, rail: &str, now: u64) -> Result<(), Proble
     let mut reports = app.with_db(|db| RECONCILIATIONS.all(db)).await?;
     reports.retain(|it| it.rail == rail);
     let mut first = None;
-    for day in schedule::due_days(&app.state.config.zone, &reports, now) {
+    let is_core = app.rails.core().is_some_and(|it| it.name == rail);
+    for day in schedule::due_days(&app.state.config.zone, &reports, is_core, now) {
         let report = reconcile(app, rail, day).await?;
         if report.error.is_some() {
             break;

@@ -1,4 +1,4 @@
-//! Selects the offline payments to clear. A cleared payment can no longer be returned, so each waits
+//! Selects the offline payments to clear. Only its payee's bank can return a cleared one, so each waits
 //! for its payee's acceptance, or for a day.
 
 use super::logs::{History, with_history};
@@ -52,9 +52,11 @@ impl Waiting {
 
 fn is_clearable(history: &History, entry: Hash, now: u64) -> bool {
     let events = history.past.about(&history.network, &Topic::Entry(entry), u64::MAX, usize::MAX);
-    events.iter().any(|event| match event.change {
-        Change::ReceiptTaken { refused, .. } => !refused,
-        // Use the absolute difference: a wrong clock may have dated the payment far in the future.
-        _ => !event.transactions.is_empty() && now.abs_diff(event.at) >= WAIT_SECONDS,
-    })
+    // The return of a refused sale is no entry, and has no payee to wait for.
+    events.is_empty()
+        || events.iter().any(|event| match event.change {
+            Change::ReceiptTaken { refused, .. } => !refused,
+            // Use the absolute difference: a wrong clock may have dated the payment far in the future.
+            _ => !event.transactions.is_empty() && now.abs_diff(event.at) >= WAIT_SECONDS,
+        })
 }

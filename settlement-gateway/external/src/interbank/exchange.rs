@@ -6,16 +6,18 @@
 
 use super::link::{self, Bytes, Request};
 use super::logs::{self, History, Log, with_history};
-use super::{Interbank, LinkState, Peer};
+use super::{Interbank, LinkState, Peer, lock};
 use hundi_gateway_payments::accounts::trial_balance::saturating_i64;
+use hundi_gateway_payments::offline::refusals;
 use hundi_gateway_payments::offline::remittances::{self, Received};
 use hundi_gateway_runtime::config::rails::Member;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_journal::clearing::Position;
+use hundi_ledger::id::Hash;
 use hundi_ledger::money::Currency;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Records per log in one reply. A clearing has up to 16 KiB.
@@ -70,6 +72,9 @@ pub struct Reply {
     /// The remittance advice for the replier's clearings in `logs`. Earlier releases send none.
     #[serde(default)]
     remittances: Vec<Bytes>,
+    /// The refusals of sales that the requester is to pay back. Earlier releases send none.
+    #[serde(default)]
+    refusals: Vec<Bytes>,
 }
 
 /// The part of a log that the requester lacks.
@@ -88,6 +93,8 @@ pub(super) struct Summary {
     pub(super) numbers: [u32; 4],
     pub(super) mode: Mode,
     pub(super) dues: Dues,
+    /// The refused sales that the member had yet to pay back.
+    awaited: BTreeSet<Hash>,
 }
 
 impl Summary {
@@ -117,10 +124,15 @@ fn hash(history: &History, log: Log, number: u32) -> Option<Bytes> {
 }
 
 /// Answers a member that holds the logs up to `theirs`. Changes nothing.
-pub async fn answer(app: &Service, peer: &Peer, theirs: [u32; 4]) -> Result<Reply, Problem> {
+pub async fn answer(
+    app: &Service,
+    peer: &Peer,
+    theirs: [u32; 4],
+    has_refusals: bool,
+) -> Result<Reply, Problem> {
     let [given, taken, signed, received] = logs::numbers(app, peer).await?;
     let (own, all) = ([taken, given, received, signed], Log::all(peer.member.bank, app.number));
-    if own.iter().zip(&theirs).any(|(own, theirs)| own < theirs) {
+    if has_refusals || own.iter().zip(&theirs).any(|(own, theirs)| own < theirs) {
         peer.wake.notify_one();
     }
     let logs = with_history(app, move |history, journal| {
@@ -137,16 +149,30 @@ pub async fn answer(app: &Service, peer: &Peer, theirs: [u32; 4]) -> Result<Repl
     let own_clearings = Vec::from_iter(logs[1].records.iter().map(|it| it.0.clone()));
     let remittances =
         remittances::sign(app, &own_clearings).await?.into_iter().map(Bytes).collect();
-    Ok(Reply { logs, mode: Mode::of(&peer.member), dues, remittances })
+    let refusals = refusals::encode(app, peer.member.bank).await?.into_iter().map(Bytes).collect();
+    Ok(Reply { logs, mode: Mode::of(&peer.member), dues, remittances, refusals })
+}
+
+/// Lists the refused sales that the member has yet to pay back.
+pub(super) async fn awaited(app: &Service, peer: &Peer) -> Result<BTreeSet<Hash>, Problem> {
+    let member = peer.member.bank;
+    Ok(app.bank.ask(move |bank| refusals::awaited(bank, member).into_iter().collect()).await?)
+}
+
+/// Whether any of the `awaited` sales was refused after the `latest` exchange.
+pub(super) fn has_new(awaited: &BTreeSet<Hash>, latest: Option<&Summary>) -> bool {
+    awaited.iter().any(|id| latest.is_none_or(|it| !it.awaited.contains(id)))
 }
 
 /// Imports all records that the member holds and this bank lacks, including this bank's own.
 pub(super) async fn pull(app: &Service, peer: &Arc<Peer>) -> Result<Summary, Failure> {
     let all = Log::all(app.number, peer.member.bank);
     let mut own = logs::numbers(app, peer).await?;
+    let awaited = awaited(app, peer).await?;
+    let has_refusals = has_new(&awaited, lock(&peer.status).latest.as_ref());
     for _ in 0..PAGES_MAX {
-        let Reply { logs: tails, mode, dues, remittances } =
-            link::call(app, peer, Request::Exchange { numbers: own }).await?;
+        let Reply { logs: tails, mode, dues, remittances, refusals } =
+            link::call(app, peer, Request::Exchange { numbers: own, has_refusals }).await?;
         let numbers = tails.each_ref().map(|it| it.last);
         let hashes = tails.each_ref().map(|it| it.hash.clone());
         let conflict = with_history(app, move |history, _| {
@@ -176,7 +202,8 @@ pub(super) async fn pull(app: &Service, peer: &Arc<Peer>) -> Result<Summary, Fai
             own = logs::numbers(app, peer).await?;
         }
         if own.iter().zip(&numbers).all(|(own, theirs)| own >= theirs) {
-            return Ok(Summary { at: app.clock.now(), numbers, mode, dues });
+            refusals::import(app, refusals.iter().map(|it| &it.0[..])).await?;
+            return Ok(Summary { at: app.clock.now(), numbers, mode, dues, awaited });
         }
     }
     Err(Failure(LinkState::Connecting, "still fetching the member's backlog".to_owned()))

@@ -154,6 +154,7 @@ async fn is_idle(app: &Service, peer: &Peer) -> Result<bool, Problem> {
         && window.is_none_or(|[at, _]| at + INTERVAL.as_secs() < latest.at)
         && positions.values().all(|it| it.pending == 0)
         && latest.differences(exchange::dues(&positions)).is_empty()
+        && !exchange::has_new(&exchange::awaited(app, peer).await?, Some(&latest))
         && latest.numbers == logs::numbers(app, peer).await?)
 }
 

@@ -38,6 +38,9 @@ pub enum Request {
     /// States the last number that the sender holds of each log, and asks for the rest.
     Exchange {
         numbers: [u32; 4],
+        /// Whether the sender has new refusals, which the replier should fetch now.
+        #[serde(default)]
+        has_refusals: bool,
     },
     Books {
         at: Option<u64>,
@@ -396,7 +399,7 @@ mod tests {
     #[test]
     fn mutated_requests_are_refused_or_unchanged() {
         let ([one, two, _], mut random) = (links("village"), SeededRng::new(1));
-        let request = Request::Exchange { numbers: [1, 2, 3, 4] };
+        let request = Request::Exchange { numbers: [1, 2, 3, 4], has_refusals: false };
         let (id, sent) = one.seal(two.bank, None, &request).unwrap();
         for _ in 0..2_000 {
             let mut bytes = sent.clone();
@@ -406,7 +409,7 @@ mod tests {
             bytes.splice(at..at + removed, sent[from..from + added].iter().copied());
             if let Ok((header, read)) = two.receive(&bytes) {
                 assert_eq!(header.id(), id);
-                assert!(matches!(read, Request::Exchange { numbers: [1, 2, 3, 4] }));
+                assert!(matches!(read, Request::Exchange { numbers: [1, 2, 3, 4], .. }));
             }
         }
     }

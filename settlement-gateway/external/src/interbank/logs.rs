@@ -236,8 +236,16 @@ async fn append(
         let (id, change) = (new.id([advice.bank, advice.to]), change.to_owned());
         facts.push(Fact::SettlementChanged { id, change }.encode(random()?, now));
     }
+    // Another gateway may be confirming another member's transfer with the same statement line.
+    let mut unused = next.to_vec();
+    if let (Content::Confirmation(it), OWN) = (&advice.content, side) {
+        let line =
+            record_id("hundi 2027 used statement line", &(it.line, it.currency, it.is_receipt));
+        facts.push(Fact::Claimed { by: next[OWN] }.encode(line, now));
+        unused.push(line);
+    }
     let inputs = facts.into_iter().map(Input::Note).collect();
-    let done = app.bank.handle_unless_recorded(next, inputs).await;
+    let done = app.bank.handle_unless_recorded(unused, inputs).await;
     projection::catch_up(app).await?;
     Ok(versioned::is_committed(done)?)
 }

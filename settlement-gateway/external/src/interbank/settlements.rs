@@ -172,7 +172,7 @@ fn check(peer: &Peer, settlement: &Settlement, new: &Confirmation) -> Result<(),
 async fn check_line_unused(app: &Service, id: &str, new: &Confirmation) -> Result<(), Problem> {
     let key = |it: &Confirmation| (it.line, it.currency, it.is_receipt);
     let has_line = |it: &Settlement| it.confirmations[OWN].iter().any(|old| key(old) == key(new));
-    for peer in &app.domain::<Interbank>().peers {
+    for peer in super::membership::known(app).await? {
         let (windows, banks) = (logs::windows(app, peer).await?, [app.number, peer.member.bank]);
         let mut confirmed = windows.all().filter(has_line).map(|it| it.id(banks));
         if let Some(other) = confirmed.find(|it| it != id) {

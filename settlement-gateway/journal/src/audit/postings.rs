@@ -10,6 +10,12 @@ pub(super) fn change_of(transaction: &Transaction, account: &Account) -> i128 {
     postings.map(|posting| posting.signed()).sum()
 }
 
+/// The total of the debits to `account`.
+pub(super) fn debited(transaction: &Transaction, account: &Account) -> i128 {
+    let postings = transaction.postings().iter().filter(|posting| posting.account == *account);
+    postings.map(|posting| -posting.signed().min(0)).sum()
+}
+
 pub(super) fn credited(transaction: &Transaction) -> u64 {
     let credits = transaction.postings().iter().filter(|posting| posting.side == Side::Credit);
     credits.map(|posting| posting.amount.minor()).sum()

@@ -72,6 +72,21 @@ pub enum Key {
     ClearingPaid(BankNumber, u32),
 }
 
+impl Key {
+    /// The entry that the transaction settles, refunds or returns, if any.
+    pub fn entry(&self) -> Option<Hash> {
+        match *self {
+            Self::Settle(id)
+            | Self::Refund(id)
+            | Self::Return(id)
+            | Self::Provisional(id)
+            | Self::Review(id)
+            | Self::Reverse(id) => Some(id),
+            _ => None,
+        }
+    }
+}
+
 /// The reason why postings do not form a valid transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TransactionError {

@@ -3,7 +3,7 @@
 
 use super::Rebuild;
 use crate::books::account::Account;
-use crate::debt::Decision;
+use crate::debt::{Cause, Decision};
 use crate::state::EntryStatus;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -29,7 +29,7 @@ impl Rebuild<'_, '_> {
         let account = Some(Account::Customer(debt.debtor));
         let from =
             if self.payouts.contains(&id) { account } else { self.work.debited_account(&debt) };
-        self.work.collect_debts();
+        self.work.collect(Cause::Rebuild(debt.debtor, debt.currency));
         from.into_iter().for_each(|from| self.advance(from, debt.currency, debt.amount));
         let transaction = from.and_then(|from| self.work.last_payment(&debt, from));
         match transaction.filter(|it| self.work.state().books.check(it).is_ok()) {
@@ -61,14 +61,14 @@ impl Rebuild<'_, '_> {
 
     /// Repeats the staff's decisions, and collects. No account may still hold an advance.
     pub(super) fn recollect_debts(&mut self) {
-        for debt in Vec::from_iter(self.work.bank.debts().copied()) {
+        for debt in Vec::from_iter(self.work.bank.unpaid_entries().copied()) {
             match self.work.effective_payout(&debt.entry) {
                 Some(payout) if !payout.is_direct => self.work.pay_out_again(&debt, payout),
                 Some(_) => self.work.reject_unpaid(debt.entry, self.work.denial(&debt.entry)),
                 None => {}
             }
         }
-        let held = self.work.bank.debts().filter(|debt| debt.held.is_some());
+        let held = self.work.bank.unpaid_entries().filter(|debt| debt.held.is_some());
         for entry in held.map(|debt| debt.entry).collect::<Vec<Hash>>() {
             if let Some(decision) = self.work.bank.debt_decision(&entry) {
                 self.work.decide_debt(entry, decision);
@@ -76,7 +76,7 @@ impl Rebuild<'_, '_> {
         }
         let robbed = self.work.state().liability.robbed.clone();
         robbed.into_iter().for_each(|key| self.work.hold_as_stolen(key));
-        while let Some(debtor) = self.work.late_payers.pop_first() {
+        while let Some(debtor) = self.work.debtors.pop_first() {
             self.work.collect_from(debtor);
             // A payee's advance stands for the instalments that it has just received again.
             self.reclaim_advances();

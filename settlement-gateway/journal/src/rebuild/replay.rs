@@ -4,15 +4,19 @@
 use super::{Missing, Rebuild};
 use crate::books::account::{Account, CustomerId};
 use crate::books::transaction::{Key, Side, Transaction};
+use crate::debt::Receivable;
 use crate::hold::{Actor, Ending, EscrowId, Hold, HoldTerms, Movement, Purpose, escrow_change};
-use crate::input::{Operation, is_part, part_of};
+use crate::input::{Operation, OperationKind, is_part, part_of};
 use crate::payout::Payout;
 use crate::record::{Record, opening_id};
 use crate::state::event::Change;
+use crate::state::lost_sales::LostSale;
 use crate::work::transfer::leg;
 use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
+use hundi_ledger::money::Amount;
+use hundi_ledger::record::checkpoint::Outcome;
 
 impl Rebuild<'_, '_> {
     pub(super) fn replay(&mut self, record: &Record) {
@@ -27,6 +31,9 @@ impl Rebuild<'_, '_> {
 
     fn try_replay(&mut self, record: &Record) -> Option<()> {
         let Record { change, transactions, .. } = record;
+        if self.is_derived_again(record) {
+            return Some(());
+        }
         let posted = transactions
             .iter()
             .map(|it| self.work.is_duplicate(it).ok())
@@ -59,6 +66,38 @@ impl Rebuild<'_, '_> {
         }
         record.accounts().for_each(|account| self.work.open_customer(account));
         self.post(change.clone(), transactions.clone())
+    }
+
+    /// Whether the journal has taken another course, which does the record's work.
+    fn is_derived_again(&mut self, record: &Record) -> bool {
+        if let Some(instalment) = record.fact().and_then(Receivable::instalment) {
+            // Without it, the money is still in the debtor's account, and is collected from there.
+            let before = self.work.state().debts.receivables.get(&instalment.cause);
+            return before.is_none_or(|it| !instalment.follows(it))
+                || self.work.has_record(record.id());
+        }
+        let sale = LostSale::of(&record.change).filter(|_| !self.work.has_record(record.id()));
+        let outcome =
+            |it: &LostSale| self.work.entry(&it.entry).and_then(|it| it.standing.outcome());
+        let is_settled =
+            |it: &LostSale| matches!(outcome(it), Some(Outcome::Settled | Outcome::Returned));
+        let Some(sale) = sale.filter(|it| !it.paid_out.is_zero()).filter(is_settled) else {
+            return false;
+        };
+        let total = self.settled_instead.entry(sale.parties).or_default();
+        *total = total.add(sale.paid_out).unwrap_or(Amount::MAX);
+        true
+    }
+
+    /// Replays a pay-out, less what it paid for sales that have now settled without it.
+    pub(super) fn pay_out(&mut self, operation: &Operation) {
+        let OperationKind::PayOut { author, serial, to } = operation.kind else { return };
+        let settled = self.settled_instead.entry((author, serial, to)).or_default();
+        let amount = operation.amount.sub(*settled).unwrap_or_default();
+        *settled = settled.sub(operation.amount).unwrap_or_default();
+        if !amount.is_zero() {
+            self.operate(&Operation { amount, ..operation.clone() });
+        }
     }
 
     /// Replays a transfer to or from the escrow account of a legacy hold (journal format 1).

@@ -276,12 +276,25 @@ impl Rebuild<'_, '_> {
                 self.work.record(change, refund.into_iter().collect());
                 self.work.after_decision(id, sum);
             }
-            _ if self.was_charged(&id, header) => self.settle_from_account(id),
-            _ if header.amount <= self.work.reserve(&header.author.key, grant) => {
-                self.work.settle(id, header, opened);
-            }
-            _ if self.work.fits_review(header) => self.work.settle_as_reviewed(id),
-            _ => self.settle_from_account(id),
+            _ => self.settle_spending(id, header, opened),
+        }
+    }
+
+    fn settle_spending(&mut self, id: Hash, header: &Header, opened: EntryContent) {
+        if self.work.settle_paid_out(id, header, &opened) {
+            return;
+        }
+        let Some(grant) = self.work.state().grant(&header.author.key, header.serial) else {
+            return;
+        };
+        if self.was_charged(&id, header) {
+            self.settle_from_account(id);
+        } else if header.amount <= self.work.reserve(&header.author.key, grant) {
+            self.work.settle(id, header, opened);
+        } else if self.work.fits_review(header) {
+            self.work.settle_as_reviewed(id);
+        } else {
+            self.settle_from_account(id);
         }
     }
 

@@ -20,7 +20,7 @@ impl Work<'_> {
             let (credited, refilled) =
                 (mem::take(&mut self.credited), mem::take(&mut self.refilled));
             if decided.is_empty() && credited.is_empty() && refilled.is_empty() {
-                let Some(debtor) = self.late_payers.pop_first() else { return };
+                let Some(debtor) = self.debtors.pop_first() else { return };
                 self.collect_from(debtor);
             }
             refilled.iter().for_each(|payer| self.pay_contested(payer));
@@ -37,7 +37,9 @@ impl Work<'_> {
                 for author in self.authors_paid_to(account) {
                     let own = state.authors.get(&author.key).filter(|_| author.bank == state.bank);
                     refunds.extend(own.iter().flat_map(|author| &author.waiting));
-                    returns.extend(state.returns_due.get(&author).into_iter().flatten());
+                    // A customer's returns are debts, which are collected in their order.
+                    let due = state.returns_due.get(&author).into_iter().flatten();
+                    returns.extend(due.filter(|id| self.bank.refused_sale(id).is_none()));
                 }
             }
             refunds.into_iter().for_each(|id| self.pay_if_open(id));

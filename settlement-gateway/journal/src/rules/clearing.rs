@@ -115,6 +115,8 @@ impl Work<'_> {
         let key = Key::Clearing(bank, given);
         let transaction = Transaction::new(key, clearing.currency, postings);
         self.record(Change::ClearingTaken { record }, transaction.into_iter().collect());
+        // It may pay back refused sales.
+        self.credited.insert(Account::DueTo(bank));
         Ok(())
     }
 
@@ -123,7 +125,8 @@ impl Work<'_> {
     fn reclaim_returned(&mut self, clearing: &Clearing) {
         for it in clearing.payments.iter() {
             if let Some(payer) = self.returned_to(&it.entry) {
-                self.charge(payer, Account::DueTo(clearing.to), clearing.currency, it.amount);
+                let ends = [Account::CustomerLoan(payer), Account::DueTo(clearing.to)];
+                self.post_loan(clearing.currency, ends, it.amount);
             }
         }
     }
@@ -181,7 +184,7 @@ impl Work<'_> {
     }
 
     /// Finds the imported clearing from `bank` that contains `entry`.
-    fn cleared_in(&self, bank: BankNumber, entry: &Hash) -> Option<Vec<u8>> {
+    pub(crate) fn cleared_in(&self, bank: BankNumber, entry: &Hash) -> Option<Vec<u8>> {
         let (network, topic) = (self.bank.network.id(), Topic::Entry(*entry));
         let about = self.bank.past.about(&network, &topic, u64::MAX, usize::MAX);
         let of_bank = |record: &Vec<u8>| {

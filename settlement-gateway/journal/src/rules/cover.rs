@@ -4,7 +4,7 @@
 use crate::books::account::Account;
 use crate::books::transaction::Side;
 use crate::cover::{ActionError, ShopCover};
-use crate::debt::{Debt, HoldReason};
+use crate::debt::{HoldReason, UnpaidEntry};
 use crate::fact::{COVER, COVER_EXPIRED};
 use crate::intake::prepare::Submission;
 use crate::limits::EXPIRIES_PER_TICK_MAX;
@@ -12,6 +12,7 @@ use crate::payout::Payout;
 use crate::state::EntryStatus;
 use crate::state::covers::CoverSigned;
 use crate::state::event::Change;
+use crate::state::lost_sales::LostSale;
 use crate::work::Work;
 use alloc::vec::Vec;
 use hundi_ledger::body::Plaintext;
@@ -86,7 +87,7 @@ impl Work<'_> {
                 // Recording the entry would fix its outcome before the bank knows what it had signed.
                 return match was_paid {
                     true => Err(ClaimError::AlreadyPaid),
-                    false => self.pay_directly(device, id, header),
+                    false => self.pay_directly(device, id, header, true),
                 };
             }
             self.check_limits(device, header.author.key, header.amount)?;
@@ -99,7 +100,7 @@ impl Work<'_> {
             return Err(ClaimError::Waived);
         }
         let standing = self.entry(&id).map(|it| it.standing);
-        match (standing, self.bank.debt(&id).copied()) {
+        match (standing, self.bank.unpaid_entry(&id).copied()) {
             (_, Some(debt)) => {
                 let payout = self.draft_payout(&debt, true).ok_or(ClaimError::Later)?;
                 self.check_limits(device, payout.payer, payout.amount)?;
@@ -113,7 +114,9 @@ impl Work<'_> {
             }
             (Some(EntryStatus::Decided(Outcome::Settled)), _) => Err(ClaimError::Settled),
             (Some(EntryStatus::Decided(Outcome::Returned)), _) => Err(ClaimError::Waived),
-            (Some(EntryStatus::Decided(_)), _) => self.pay_directly(device, id, header),
+            (Some(EntryStatus::Decided(_)), _) => {
+                self.pay_directly(device, id, header, self.was_settled(&id, header))
+            }
             _ => Err(ClaimError::Later),
         }
     }
@@ -219,22 +222,32 @@ impl Work<'_> {
     }
 
     /// Credits the shop for an entry that cannot settle: it was rejected before its claim arrived,
-    /// or a restore has lost it and its successors.
+    /// or a restore has lost it and its successors. Staff may have paid out for a lost one.
     fn pay_directly(
         &mut self,
         device: PublicKey,
         id: Hash,
         header: &Header,
+        is_lost: bool,
     ) -> Result<(), ClaimError> {
         let payee = self.author_id(device);
+        let sale = self.lost_sale(id, header, &payee).ok_or(ClaimError::Later)?;
+        let paid_out = if is_lost { sale.paid_out } else { Amount::ZERO };
+        let amount = header.amount.sub(paid_out).unwrap_or_default();
+        let sale = LostSale { paid_out, is_claim: is_lost && !amount.is_zero(), ..sale };
+        if amount.is_zero() {
+            self.record_lost_sale(&sale);
+            return Err(ClaimError::AlreadyPaid);
+        }
         let debt = self.draft_debt(header, id, payee).ok_or(ClaimError::Later)?;
-        let debt = Debt { held: Some(HoldReason::Rejected), ..debt };
+        let debt = UnpaidEntry { amount, held: Some(HoldReason::Rejected), ..debt };
         let payout = Payout::draft(&debt, header.author.key, true).ok_or(ClaimError::Later)?;
         self.check_limits(device, payout.payer, payout.amount)?;
         let postings = [
             (Side::Debit, Account::DoubleSpendReceivable(payout.debtor), payout.amount),
             (Side::Credit, self.account_of(&payee), payout.amount),
         ];
+        self.record_lost_sale(&sale);
         self.record_payout(&Payout { is_direct: true, ..payout }, &postings);
         Ok(())
     }

@@ -1,6 +1,6 @@
 //! Ends a debt's wait: the staff's decisions, and rejection.
 
-use crate::debt::{Debt, Decision};
+use crate::debt::{Decision, UnpaidEntry};
 use crate::state::event::Change;
 use crate::work::Work;
 use alloc::vec::Vec;
@@ -17,14 +17,14 @@ impl Work<'_> {
         }
     }
 
-    pub(crate) fn held_debt(&self, entry: &Hash) -> Option<Debt> {
-        self.state().debts.get(entry).copied().filter(|debt| debt.held.is_some())
+    pub(crate) fn held_debt(&self, entry: &Hash) -> Option<UnpaidEntry> {
+        self.state().debts.entry(entry).copied().filter(|debt| debt.held.is_some())
     }
 
     /// Rejects a contested entry, and gives back what was collected for it. Instalments come back
     /// like any payment that its payee has waived: once the payee has the funds.
     pub(crate) fn reject_unpaid(&mut self, entry: Hash, rejection: Outcome) {
-        if let Some(debt) = self.state().debts.get(&entry).copied() {
+        if let Some(debt) = self.state().debts.entry(&entry).copied() {
             self.return_set_aside(&entry);
             if !debt.paid.is_zero() {
                 let change = Change::Decided { entry, outcome: Outcome::Settled, paid: debt.paid };

@@ -31,6 +31,7 @@ impl Work<'_> {
             }
             None => self.freeze(author, reason),
         }
+        self.review_returns(self.author(&author)?.customer);
         if reason == FreezeReason::Lost {
             self.note_loss(author);
         }

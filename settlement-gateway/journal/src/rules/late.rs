@@ -26,7 +26,12 @@ impl Work<'_> {
         }
         let author = self.state().authors.get(&key)?;
         if header.sequence() > author.carry_to
-            && self.state().debts.of(author.customer).nth(DEBTS_PER_ACCOUNT_MAX - 1).is_some()
+            && self
+                .state()
+                .debts
+                .entries_of(author.customer)
+                .nth(DEBTS_PER_ACCOUNT_MAX - 1)
+                .is_some()
         {
             return Some(RetryReason::Capacity { proof: None });
         }

@@ -1,10 +1,11 @@
 //! The staff's decisions on who bears a loss: the payer, or the bank.
 
+use crate::bank::Bank;
 use crate::books::account::{Account, CustomerId};
 use crate::books::transaction::{Key, Side};
 use crate::cover::ActionError;
-use crate::debt::{Debt, HoldReason};
-use crate::fact::DEBT;
+use crate::debt::{Decision, HoldReason, UnpaidEntry};
+use crate::fact::UNPAID_ENTRY;
 use crate::past::Topic;
 use crate::payout::{Payout, Resolution};
 use crate::state::event::Event;
@@ -23,12 +24,26 @@ impl Work<'_> {
         entry: Hash,
         resolution: Resolution,
     ) -> Result<(), ActionError> {
+        let decision = match resolution {
+            Resolution::Charge => Decision::Charge,
+            Resolution::Deny => Decision::Deny,
+            Resolution::Pay | Resolution::WriteOff => return self.take_over(entry, resolution),
+        };
+        let payout = self.bank.payout(&entry).copied().filter(|_| decision == Decision::Charge);
+        if self.held_debt(&entry).is_some() {
+            self.note_fact(decision.fact(entry, self.micros()))?;
+        } else if !self.decide_refusal(entry, decision) {
+            self.charge_payout(payout.ok_or(ActionError::NotOwed(entry))?);
+        }
+        Ok(())
+    }
+
+    /// Pays an entry from the pool, unless that has been done, and writes it off if asked to.
+    fn take_over(&mut self, entry: Hash, resolution: Resolution) -> Result<(), ActionError> {
         let not_owed = || ActionError::NotOwed(entry);
-        if let Some(debt) = self.bank.debt(&entry).copied() {
+        if let Some(debt) = self.bank.unpaid_entry(&entry).copied() {
             // A refund from the account has no amount that the bank could advance.
-            let is_payable = resolution != Resolution::Charge
-                && !debt.amount.is_zero()
-                && self.is_refund_payable(&entry);
+            let is_payable = !debt.amount.is_zero() && self.is_refund_payable(&entry);
             let payout = self.draft_payout(&debt, false).filter(|_| is_payable);
             let payout = payout.ok_or_else(not_owed)?;
             self.require_pool(debt.currency, payout.amount.minor())?;
@@ -36,10 +51,11 @@ impl Work<'_> {
         } else if self.bank.first_payout(&entry).is_none() {
             return Err(not_owed());
         }
-        match (resolution, self.bank.payout(&entry).copied()) {
-            (Resolution::Charge, Some(payout)) => self.charge_payout(payout),
-            (Resolution::WriteOff, Some(payout)) => self.write_off(payout, false),
-            _ => {}
+        if let (Resolution::WriteOff, Some(payout)) =
+            (resolution, self.bank.payout(&entry).copied())
+        {
+            // Money that is only set aside was never charged.
+            self.write_off(payout, payout.held.is_none());
         }
         Ok(())
     }
@@ -47,7 +63,7 @@ impl Work<'_> {
     pub(crate) fn charge_payout(&mut self, payout: Payout) {
         if payout.held.is_some() {
             self.record_payout(&Payout { held: None, ..payout }, &[]);
-            self.late_payers.insert(payout.debtor);
+            self.debtors.insert(payout.debtor);
         }
     }
 
@@ -64,22 +80,22 @@ impl Work<'_> {
                 self.record_finding(Finding::SameOwner(pair[0], pair[1]), None);
             }
         }
-        self.late_payers.extend(accounts);
+        self.debtors.extend(accounts);
         Ok(())
     }
 
     /// Gives a robbed customer back all that the device's double spends took from the account.
     pub(crate) fn find_robbed(&mut self, key: PublicKey) -> Result<(), ActionError> {
-        let opened = self.state().cases.get(&key).ok_or(ActionError::NoCase)?.opened;
+        self.state().cases.get(&key).ok_or(ActionError::NoCase)?;
         if self.bank.is_robbed(&key) {
             return Ok(());
         }
         let author = self.author(&key)?;
         let (customer, currency) = (author.customer, author.currency);
         let payouts = self.bank.payouts_of(customer).filter(|it| it.payer == key);
-        Vec::from_iter(payouts.copied()).into_iter().for_each(|it| self.write_off(it, true));
+        Vec::from_iter(payouts.copied()).into_iter().for_each(|it| self.write_off(it, false));
         self.hold_as_stolen(key);
-        let amount = self.charged_since(key, customer, opened);
+        let amount = self.bank.charged_for(key);
         let account = Account::Customer(customer);
         let refund = [(Side::Debit, Account::LossExpense, amount), (Side::Credit, account, amount)];
         self.record_finding(Finding::Robbed(key), Some((currency, &refund)));
@@ -91,14 +107,20 @@ impl Work<'_> {
         let stolen = Some(HoldReason::Stolen);
         for debt in self.state().debts_signed_by(&key).into_iter().filter(|it| it.held != stolen) {
             self.return_set_aside(&debt.entry);
-            let debt = Debt { held: stolen, set_aside: Amount::ZERO, ..debt };
-            self.record_derived(DEBT, &debt, Vec::new());
+            let debt = UnpaidEntry { held: stolen, set_aside: Amount::ZERO, ..debt };
+            self.record_derived(UNPAID_ENTRY, &debt, Vec::new());
         }
     }
+}
 
-    /// The net amount that an account has paid for a device's debts and payouts since `time`.
-    fn charged_since(&self, key: PublicKey, customer: CustomerId, time: u64) -> Amount {
-        let (network, account) = (self.bank.network.id(), Account::Customer(customer));
+impl Bank {
+    /// The net amount that a double spender's account has paid for the device's debts and payouts.
+    pub fn charged_for(&self, key: PublicKey) -> Amount {
+        let Some((author, case)) = self.authors().get(&key).zip(self.cases().get(&key)) else {
+            return Amount::ZERO;
+        };
+        let (customer, time) = (author.customer, case.opened);
+        let (network, account) = (self.network.id(), Account::Customer(customer));
         let is_signed = |id| self.entry(&id).is_some_and(|it| it.header.header.author.key == key);
         let change_of = |event: &Event| -> i128 {
             let is_payout = Payout::of(&event.change).is_some_and(|it| it.payer == key);
@@ -114,7 +136,7 @@ impl Work<'_> {
         let (mut change, mut before) = (0, Some(u64::MAX));
         while let Some(number) = before {
             let topic = Topic::Customer(customer);
-            let events = self.bank.past.about(&network, &topic, number, READ_AT_ONCE);
+            let events = self.past.about(&network, &topic, number, READ_AT_ONCE);
             before = events.last().filter(|it| it.at >= time).map(|it| it.number);
             change += events.iter().filter(|it| it.at >= time).map(change_of).sum::<i128>();
         }

@@ -16,10 +16,10 @@ mod review;
 
 use crate::books::account::{Account, Party};
 use crate::books::transaction::{Key, Side, Transaction};
-use crate::fact::DEBT;
+use crate::fact::UNPAID_ENTRY;
 pub use crate::refusal::CloseCaseError;
 use crate::state::event::Change;
-use crate::state::{EntryState, EntryStatus, Source};
+use crate::state::{EntryStatus, Source};
 use crate::work::Work;
 use alloc::vec::Vec;
 use hundi_ledger::id::{Hash, PublicKey, Serial};
@@ -87,12 +87,12 @@ impl Work<'_> {
     /// or in a rebuild.
     pub(crate) fn open_review_debts(&mut self) {
         let waiting = self.state().cases.keys().flat_map(|key| self.waiting(key));
-        let mut waiting = Vec::from_iter(waiting.filter(|id| self.bank.debt(id).is_none()));
+        let mut waiting = Vec::from_iter(waiting.filter(|id| self.bank.unpaid_entry(id).is_none()));
         waiting.sort_by_key(|id| self.entry(id).map(|entry| entry.durable));
         for id in waiting {
             if let Some(debt) = self.review_debt(id) {
-                self.record_derived(DEBT, &debt, Vec::new());
-                self.late_payers.insert(debt.debtor);
+                self.record_derived(UNPAID_ENTRY, &debt, Vec::new());
+                self.debtors.insert(debt.debtor);
             }
         }
     }
@@ -145,7 +145,7 @@ impl Work<'_> {
         let unknown = matches!(party, Party::Author(it) if it.bank == state.bank);
         let excluded = self.waiver(&id).is_some()
             || unknown
-            || self.accepted_both(key, &id)
+            || self.bank.accepted_both(key, &id)
             || !self.is_refund_payable(&id);
         if excluded {
             return;
@@ -248,21 +248,6 @@ impl Work<'_> {
         self.confirm(id);
     }
 
-    /// Whether the entry's payee also accepted a conflicting entry, as its own receipts show. An
-    /// honest payee refuses the second.
-    fn accepted_both(&self, key: &PublicKey, id: &Hash) -> bool {
-        let state = self.state();
-        let accepted = |entry: &EntryState| !entry.refused && entry.freezes_epoch.is_some();
-        let payee = |entry: &EntryState| entry.opened.map(|opened| opened.payee());
-        let Some(entry) = self.entry(id).filter(|entry| accepted(entry)) else {
-            return false;
-        };
-        let all = state.authors.get(key).into_iter().flat_map(|author| author.index.values());
-        all.flatten().filter_map(|other| state.entries.get(other)).any(|other| {
-            accepted(other) && payee(other) == payee(entry) && other.claim.contradicts(&entry.claim)
-        })
-    }
-
     /// Whether the pool for double-spend guarantees covers the unrecovered payouts plus `more`.
     fn pool_covers(&self, currency: Currency, more: Amount) -> bool {
         let open: i128 = (self.bank.guaranteed.iter())
@@ -279,7 +264,7 @@ impl Work<'_> {
         let Some(key) = self.payer_of(entry) else { return };
         let provisional = self.reviewed(&key, is_provisional);
         let both: Vec<Hash> =
-            provisional.into_iter().filter(|id| self.accepted_both(&key, id)).collect();
+            provisional.into_iter().filter(|id| self.bank.accepted_both(&key, id)).collect();
         for id in &both {
             self.undo(*id, Outcome::RejectedUncovered);
         }

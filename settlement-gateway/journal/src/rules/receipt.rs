@@ -60,8 +60,12 @@ impl Work<'_> {
             }
             _ => return Verdict::Rejected(RejectReason::NotPayee),
         }
-        // A blocked key's receipt can decrypt the entry, but is otherwise ignored.
-        let counts = if self.is_blocked(&receipt.signer) {
+        // A blocked key's receipt can decrypt the entry. Its refusal of a settled sale that it has not
+        // accepted is held for staff, and anything else is ignored.
+        let is_for_staff = statement.verdict != PayeeVerdict::Accepted
+            && standing == EntryStatus::Decided(Outcome::Settled)
+            && self.entry(&statement.entry).is_some_and(|it| it.receipts.is_empty());
+        let counts = if self.is_blocked(&receipt.signer) && !is_for_staff {
             opens
         } else {
             self.record_receipt(&statement, id, receipt.encode())

@@ -60,8 +60,8 @@ impl Work<'_> {
         if sum.is_zero() || spends && header.amount != sum || !spends && out_of_reach {
             Check::Reject
         } else if elsewhere {
-            // Only the other bank can check the original, so treat this as a payment.
-            Check::Good
+            let fits = self.fits_cleared(id, [header.author, payee], &original, sum);
+            if fits { Check::Good } else { Check::Reject }
         } else {
             self.check_original(*id, header.author, payee, original, sum)
         }
@@ -94,7 +94,7 @@ impl Work<'_> {
         if !mine || !fits || self.waiver(&original).is_some() {
             return Check::Reject;
         }
-        let debt = self.state().debts.get(&original);
+        let debt = self.state().debts.entry(&original);
         if let Some(debt) = debt.filter(|it| it.held != Some(HoldReason::Review)) {
             // The refund is credited to the debtor, and so goes towards the debt.
             return if debt.held.is_none() { Check::Good } else { Check::Held };

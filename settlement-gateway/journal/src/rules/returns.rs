@@ -1,10 +1,13 @@
 //! Returns settled payments to their payers when the payees refused or forfeited them, and tracks
 //! refunded amounts.
 
+mod cleared;
 mod given_up;
+mod pending;
 
 use crate::books::account::Account;
 use crate::books::transaction::{Key, Side, Transaction};
+use crate::debt::return_id;
 use crate::past::Topic;
 use crate::state::event::Change;
 use crate::state::{EntryContent, EntryState, EntryStatus};
@@ -17,9 +20,9 @@ use hundi_ledger::record::checkpoint::Outcome;
 
 impl Work<'_> {
     /// Reverses a settled payment that its payee refused or forfeited. The amount is debited once,
-    /// from the payee only, and stays due until the payee has the funds.
+    /// from the payee only, and is the payee's debt until it can return whole.
     pub(crate) fn return_posted(&mut self, id: Hash) {
-        if !self.is_to_return(&id) {
+        if !self.is_waived(&id) {
             return;
         }
         if self.entry(&id).is_some_and(|entry| !entry.return_due) {
@@ -38,31 +41,46 @@ impl Work<'_> {
         }
         let key = entry.header.header.author.key;
         let Some(currency) = self.state().authors.get(&key).map(|it| it.currency) else { return };
-        if self.was_cleared(id, currency, &opened.payee()) {
-            // The payment was already reported to the payee's bank. A return would take funds owed
-            // to other payees.
-            return;
-        }
+        let (payee, left) = (opened.payee(), unrefunded_amount(&entry));
         let way_back = self.return_transaction(id, &entry);
         let refund_returned = refunds.contains(&EntryStatus::Decided(Outcome::Returned));
-        if way_back.is_none() && !refund_returned && !self.is_owed_back(&entry) {
-            // Already fully refunded.
-            return;
+        let is_refunded = way_back.is_none() && !refund_returned && !self.is_owed_back(&entry);
+        // After a clearing, a return from here would take funds owed to other payees.
+        let is_cleared = self.was_cleared(id, currency, &payee);
+        if is_refunded
+            || self.is_refusal_denied(&id, &payee)
+            || is_cleared && self.cleared_in(payee.bank, &return_id(&id)).is_some()
+        {
+            return self.end_return(id);
         }
-        if way_back.as_ref().is_none_or(|it| self.state().books.check(it).is_ok()) {
+        let held = self.refusal_hold(&id, &payee);
+        let is_funded = way_back.as_ref().is_none_or(|it| self.state().books.check(it).is_ok())
+            || self.can_return(&id, left);
+        if is_funded && !is_cleared && held.is_none() {
             self.record_returned(id, &entry, way_back);
             self.refilled.insert(key);
-        } else if !entry.return_due {
-            self.record(Change::ReturnDue { entry: id }, Vec::new());
+        } else if way_back.is_some() {
+            if !entry.return_due {
+                self.record(Change::ReturnDue { entry: id }, Vec::new());
+                self.debtors.extend(self.bank.refused_sale(&id).map(|it| it.debtor));
+            }
+            self.update_return(id, left, held);
         }
+    }
+
+    /// Whether a payment is settled, although its payee refused or forfeited it.
+    fn is_waived(&self, id: &Hash) -> bool {
+        self.entry(id).is_some_and(|it| it.standing == EntryStatus::Decided(Outcome::Settled))
+            && self.waiver(id).is_some()
     }
 
     /// Whether a settled payment must be returned from its payee's balance to the payer.
     fn is_to_return(&self, id: &Hash) -> bool {
-        let Some(entry) = self.entry(id) else { return false };
-        entry.standing == EntryStatus::Decided(Outcome::Settled)
-            && self.waiver(id).is_some()
-            && !entry.opened.is_some_and(|opened| self.is_blocked(&opened.payee()))
+        let payee = self.entry(id).and_then(|it| it.opened).map(|it| it.payee());
+        self.is_waived(id)
+            && payee.is_none_or(|payee| {
+                !self.is_refusal_denied(id, &payee) && self.refusal_hold(id, &payee).is_none()
+            })
     }
 
     /// Whether the refund's original payment was itself refused or forfeited. The original payer is
@@ -94,6 +112,7 @@ impl Work<'_> {
         entry: &EntryState,
         way_back: Option<Transaction>,
     ) {
+        self.release_return(id);
         let recovered = way_back.iter().flat_map(|transaction| {
             let currency = transaction.currency();
             transaction.postings().iter().filter_map(move |posting| match posting.account {

@@ -14,6 +14,7 @@ use crate::work::Work;
 use crate::work::reading::retained_content;
 use hundi_ledger::body::Plaintext;
 use hundi_ledger::id::Hash;
+use hundi_ledger::money::Amount;
 use hundi_ledger::record::Verified;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::entry::{Class, Entry, Header, Kind};
@@ -48,12 +49,14 @@ impl Work<'_> {
             return false;
         }
         let opened = match self.read_arriving(entry) {
-            Some(Decryption { opened: Ok(plaintext), .. }) => retained_content(plaintext),
+            Some(Decryption { opened: Ok(plaintext), .. }) => retained_content(header, plaintext),
             _ => None,
         };
-        let Some(opened @ EntryContent::Payment { payee, request }) = opened else { return false };
+        let Some(opened @ EntryContent::Payment { payee, request, .. }) = opened else {
+            return false;
+        };
         let (author, sequence) = (header.author, claim.sequence());
-        let transactions = self.settlement(id, header, &opened);
+        let transactions = self.settlement(id, header, &opened, Amount::ZERO);
         let (header, body) = (entry.signed_header(), entry.body().to_vec());
         self.record(Change::Paid { entry: id, header, bytes, opened, body }, transactions);
         let (outcome, payee, request) = (Outcome::Settled, Some(payee), Some(request));

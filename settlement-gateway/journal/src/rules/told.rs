@@ -72,7 +72,9 @@ impl Work<'_> {
     pub(crate) fn settle_again(&mut self, id: Hash, header: &Header, opened: EntryContent) {
         let returned =
             self.recovered_status(&id, header) == RecoveredStatus::Outcome(Outcome::Returned);
-        self.pay_from_reserve(id, header, opened);
+        if !self.settle_paid_out(id, header, &opened) {
+            self.pay_from_reserve(id, header, opened);
+        }
         self.mark_refunded(id);
         self.mark_earlier_refunds(id);
         self.return_posted(id);
@@ -83,7 +85,7 @@ impl Work<'_> {
             if back.as_ref().is_none_or(|back| self.state().books.check(back).is_ok()) {
                 self.record_returned(id, &entry, back);
             }
-        } else if returned && self.bank.debt(&id).is_some() {
+        } else if returned && self.bank.unpaid_entry(&id).is_some() {
             self.reject_unpaid(id, Outcome::RejectedRefused);
         }
     }

@@ -3,6 +3,7 @@
 
 use crate::books::Overdrawn;
 use crate::books::account::CustomerId;
+use crate::debt::Cause;
 use crate::limits::REMEMBERED_VERSIONS;
 use crate::state::event::{Change, Event};
 use crate::state::{
@@ -61,6 +62,8 @@ impl State {
             posted.map_err(|error| ApplyError::Post(event.number, error))?;
         }
         self.change(network, event)?;
+        self.note_debts(event)?;
+        self.note_lost_sale(event);
         self.note_change(event);
         self.note_owed(event);
         self.note_suspended(event);
@@ -97,7 +100,7 @@ impl State {
             Change::Operated => self.forget_emptied(event),
             Change::FormatRaised { version } => self.raise_format(*version, event.number)?,
             Change::Noted { fact } if fact.is_derived() && self.has_debts_format() => {
-                self.apply_derived(fact, event.at)?
+                self.apply_derived(event, fact)?
             }
             Change::HoldOpened { .. }
             | Change::HoldMoved { .. }
@@ -300,7 +303,7 @@ impl State {
     }
 
     /// Applies a change to an entry and updates the derived totals.
-    fn update_entry(&mut self, id: &Hash, change: &Change) -> Result<(), ApplyError> {
+    pub(super) fn update_entry(&mut self, id: &Hash, change: &Change) -> Result<(), ApplyError> {
         let entry = self.entries.get_mut(id).ok_or(ApplyError::Unknown)?;
         let (standing, paid, return_due) = (entry.standing, entry.paid, entry.return_due);
         entry.apply_change(id, change)?;
@@ -328,6 +331,7 @@ impl State {
                 }
             } else {
                 forget(&mut self.returns_due, &payee, id);
+                self.debts.remove(Cause::RefusedSale(*id));
             }
         }
         if let EntryStatus::Provisional { from_guarantee, .. } = standing
@@ -349,7 +353,7 @@ impl State {
         let (class, sequence) = (header.kind.class(), header.sequence());
         let original = entry.opened.and_then(|opened| opened.original(self.bank));
         if matches!(standing, EntryStatus::Decided(_) | EntryStatus::Provisional { .. }) {
-            self.debts.remove(id);
+            self.debts.remove_entry(id);
         }
         let listed_under = self.listed_under(entry);
         let author = self.authors.get_mut(&key).map(Arc::make_mut).ok_or(ApplyError::Unknown)?;

@@ -1,7 +1,8 @@
 //! Interbank clearing state: unreported payments and unpaid clearings.
 
 use crate::books::account::Account;
-use crate::books::transaction::Key;
+use crate::books::transaction::{Key, Transaction};
+use crate::debt::{Debt, return_id};
 use crate::state::State;
 use crate::state::event::{Change, Event};
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -101,10 +102,7 @@ impl State {
                         };
                         let Some(payee) = opened.map(|opened| opened.payee().key) else { continue };
                         let cleared = ClearedPayment { entry, payee, amount: posting.amount };
-                        let correspondent = self.correspondents.entry(bank).or_default();
-                        if !correspondent.lacking.remove(&entry) {
-                            correspondent.untold.insert((currency, entry), cleared);
-                        }
+                        self.queue_for_clearing(bank, currency, cleared);
                     }
                     Key::Return(entry) => {
                         let correspondent = self.correspondents.entry(bank).or_default();
@@ -113,6 +111,29 @@ impl State {
                     _ => {}
                 }
             }
+        }
+    }
+
+    /// Queues the return of a refused sale for the next clearing, if the event pays it.
+    pub(super) fn note_returned(&mut self, event: &Event, debt: &Debt) {
+        let (Some(sale), Some(payer)) = (debt.cause.entry(), debt.creditor) else { return };
+        let mut postings = event.transactions.iter().flat_map(Transaction::postings);
+        if let Some(paid) = postings.find(|it| it.account == Account::DueTo(payer.bank)) {
+            let cleared =
+                ClearedPayment { entry: return_id(&sale), payee: payer.key, amount: paid.amount };
+            self.queue_for_clearing(payer.bank, debt.currency, cleared);
+        }
+    }
+
+    fn queue_for_clearing(
+        &mut self,
+        bank: BankNumber,
+        currency: Currency,
+        payment: ClearedPayment,
+    ) {
+        let correspondent = self.correspondents.entry(bank).or_default();
+        if !correspondent.lacking.remove(&payment.entry) {
+            correspondent.untold.insert((currency, payment.entry), payment);
         }
     }
 

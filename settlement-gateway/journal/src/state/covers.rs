@@ -2,6 +2,7 @@
 
 use crate::books::account::CustomerId;
 use crate::cover::ShopCover;
+use crate::debt::Cause;
 use crate::fact::{self, Fact};
 use crate::payout::Payout;
 use crate::state::State;
@@ -35,7 +36,6 @@ pub(crate) struct Covers {
     pub(crate) payouts: BTreeMap<Hash, Payout>,
     /// The amounts of payouts that a rebuild has replayed, until their entries settle again.
     pub(crate) parked: BTreeMap<Hash, Amount>,
-    by_debtor: BTreeMap<(CustomerId, u64), Hash>,
     /// The unused ceilings plus the payouts at risk, in minor units.
     exposures: BTreeMap<Currency, i128>,
 }
@@ -47,11 +47,6 @@ impl Covers {
 
     pub(crate) fn currencies(&self) -> impl Iterator<Item = Currency> {
         self.exposures.keys().copied()
-    }
-
-    pub(crate) fn payouts_of(&self, debtor: CustomerId) -> impl Iterator<Item = &Payout> {
-        let ids = self.by_debtor.range((debtor, 0)..=(debtor, u64::MAX));
-        ids.filter_map(|(_, id)| self.payouts.get(id))
     }
 
     /// Changes a device's cover, and keeps the totals and deadlines in step.
@@ -107,12 +102,7 @@ impl Covers {
         let before = self.payouts.remove(&payout.entry);
         payout.number = before.map_or(number, |it| it.number);
         let is_open = !payout.at_risk().is_zero();
-        if is_open {
-            self.payouts.insert(payout.entry, payout);
-            self.by_debtor.insert((payout.debtor, payout.number), payout.entry);
-        } else {
-            self.by_debtor.remove(&(payout.debtor, payout.number));
-        }
+        self.payouts.extend(is_open.then_some((payout.entry, payout)));
         let change = |of: fn(&Payout) -> Amount| {
             i128::from(of(&payout).minor()) - before.map_or(0, |it| i128::from(of(&it).minor()))
         };
@@ -136,6 +126,14 @@ impl Covers {
 impl State {
     pub(super) fn has_cover_format(&self) -> bool {
         self.holds.format >= COVER_FORMAT
+    }
+
+    /// The open payouts that an account answers for, oldest first.
+    pub(crate) fn payouts_of(&self, debtor: CustomerId) -> impl Iterator<Item = &Payout> {
+        self.debts.of(debtor).filter_map(|debt| match debt.cause {
+            Cause::Payout(entry) => self.covers.payouts.get(&entry),
+            _ => None,
+        })
     }
 
     /// Applies an exported fact, if it is of a kind that journal format 9 interprets.

@@ -1,6 +1,7 @@
 //! Entry state transitions, used both for new events and for reloading an entry from history
 //! ([`crate::past`]).
 
+use crate::debt::ReturnProgress;
 use crate::state::event::{Change, Event};
 use crate::state::refunds::Refunds;
 use crate::state::{EntryState, EntryStatus};
@@ -108,7 +109,7 @@ impl EntryState {
             }
             // A refund of this entry was reversed.
             Change::TakenBack { entry, .. } => self.refunds.remove(entry),
-            _ => {}
+            other => self.return_due &= !ReturnProgress::of(other).is_some_and(|it| it.has_ended()),
         }
         Ok(())
     }

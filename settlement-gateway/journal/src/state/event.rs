@@ -26,13 +26,16 @@ use hundi_ledger::record::freeze::FreezeReason;
 use hundi_ledger::record::grant::Grant;
 
 /// The journal format that this release writes. It reads every earlier one.
-pub const FORMAT: u16 = 13;
+pub const FORMAT: u16 = 14;
 
 /// The first journal format in which a late payment is a debt. Earlier ones rejected it.
 pub const DEBTS_FORMAT: u16 = 8;
 
 /// The first journal format with cover, and in which a double spend is its payer's debt.
 pub(crate) const COVER_FORMAT: u16 = 9;
+
+/// The first journal format in which a pay-out counts against the sales that it has paid.
+pub(crate) const SALES_FORMAT: u16 = 14;
 
 const CONTEXT: &str = "hundi v1 journal event";
 
@@ -212,8 +215,8 @@ pub enum Change {
         /// The new total of all the payment's refunds.
         sum: Amount,
     },
-    /// A settled payment that its payee refused or forfeited must be returned, but the payee lacks
-    /// the funds.
+    /// A settled payment that its payee refused or forfeited must be returned, but cannot be
+    /// yet.
     ReturnDue {
         /// The entry.
         entry: Hash,
@@ -498,7 +501,8 @@ mod tests {
         };
         let header = SignedHeader { header, signature: Signature([5; 64]) };
         let (entry, bytes, body) = (Hash([6; 32]), Hash([7; 32]), vec![8; 100]);
-        let opened = EntryContent::Payment { payee: author, request: RequestId([9; 8]) };
+        let (request, split) = (RequestId([9; 8]), crate::sale::Split::Whole);
+        let opened = EntryContent::Payment { payee: author, request, split };
         let changes = [
             Change::EntryReceived { header: header.clone(), bytes, body: body.clone() },
             Change::Paid { entry, header, bytes, opened, body },

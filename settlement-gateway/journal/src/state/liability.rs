@@ -75,7 +75,7 @@ impl State {
             return false;
         };
         let owes = !self.debts_signed_by(key).is_empty()
-            || self.covers.payouts_of(author.customer).any(|it| it.payer == *key);
+            || self.payouts_of(author.customer).any(|it| it.payer == *key);
         // Anybody may hold a bearer key, and a device without grants has promised nothing.
         author.spendable().next().is_some()
             && (case.closed.is_none() || owes)

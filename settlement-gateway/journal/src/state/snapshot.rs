@@ -1,7 +1,7 @@
 //! The encoding of snapshots, which gateways of different releases share.
 
 use crate::state::State;
-use crate::state::event::{COVER_FORMAT, FORMAT};
+use crate::state::event::FORMAT;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -10,16 +10,17 @@ use alloc::vec::Vec;
 /// so cannot overlook that the books were converted.
 fn prefix(format: u16) -> String {
     match format {
-        COVER_FORMAT.. => format!("hundi journal format {format}"),
+        FORMAT => format!("hundi journal format {format}"),
         // Snapshots that earlier releases wrote in these formats have other layouts.
-        _ => format!("hundi unconverted format {format}"),
+        _ => format!("hundi format {format} awaiting {FORMAT}"),
     }
 }
 
 impl State {
     pub(crate) fn encode_to(&self, bytes: &mut Vec<u8>) {
         bytes.extend(prefix(self.holds.format).bytes());
-        let parts = (&self.debts, &self.gaps, &self.covers, &self.liability, &self.holds, self);
+        let Self { debts, gaps, covers, liability, lost_sales, holds, .. } = self;
+        let parts = (debts, gaps, covers, liability, lost_sales, holds, self);
         // Writing to memory does not fail.
         drop(borsh::to_writer(bytes, &parts));
     }
@@ -29,8 +30,9 @@ impl State {
         let (format, rest) = (0..=FORMAT)
             .find_map(|format| Some((format, snapshot.strip_prefix(prefix(format).as_bytes())?)))?;
         // Unlike a record, a snapshot is never hashed, so its encoding need not be proved canonical.
-        let (debts, gaps, covers, liability, holds, state) = borsh::from_slice(rest).ok()?;
-        let mut state = Self { holds, debts, gaps, covers, liability, ..state };
+        let (debts, gaps, covers, liability, lost_sales, holds, state) =
+            borsh::from_slice(rest).ok()?;
+        let mut state = Self { holds, debts, gaps, covers, liability, lost_sales, ..state };
         state.holds.format = format;
         Some(state)
     }

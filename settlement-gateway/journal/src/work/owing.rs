@@ -1,9 +1,9 @@
-//! Debt postings: settles a payment from its payer's account, or records what is still owed.
+//! Postings for unpaid entries: settles a payment from its payer's account, or records what is still owed.
 
-use crate::books::account::{Account, CustomerId};
+use crate::books::account::Account;
 use crate::books::transaction::{Key, Side, Transaction};
-use crate::debt::{Debt, Decision, HoldReason, INSTALMENT};
-use crate::fact::DEBT;
+use crate::debt::{Cause, Decision, HoldReason, INSTALMENT, UnpaidEntry};
+use crate::fact::UNPAID_ENTRY;
 use crate::limits::INSTALMENTS_MAX;
 use crate::state::event::Change;
 use crate::state::{EntryContent, EntryState};
@@ -40,7 +40,7 @@ impl Work<'_> {
         let (state, header, opened) = (self.state(), &entry.header.header, entry.opened?);
         let (author, payee) =
             (state.authors.get(&header.author.key)?, self.account_of(&opened.payee()));
-        let original = opened.original(state.bank).and_then(|id| state.debts.get(&id));
+        let original = opened.original(state.bank).and_then(|id| state.debts.entry(&id));
         let follows = original.and_then(|it| it.held).map(|_| HoldReason::OriginalHeld);
         match payee {
             // A payment within one account moves nothing.
@@ -60,15 +60,20 @@ impl Work<'_> {
     }
 
     /// Drafts the debt for a decrypted late entry of which nothing is paid.
-    pub(crate) fn new_debt(&self, id: Hash) -> Option<Debt> {
+    pub(crate) fn new_debt(&self, id: Hash) -> Option<UnpaidEntry> {
         let entry = self.entry(&id)?;
         let debt = self.draft_debt(&entry.header.header, id, entry.opened?.payee())?;
-        Some(Debt { held: self.hold_reason(entry), ..debt })
+        Some(UnpaidEntry { held: self.hold_reason(entry), ..debt })
     }
 
-    pub(crate) fn draft_debt(&self, header: &Header, id: Hash, payee: AuthorId) -> Option<Debt> {
+    pub(crate) fn draft_debt(
+        &self,
+        header: &Header,
+        id: Hash,
+        payee: AuthorId,
+    ) -> Option<UnpaidEntry> {
         let author = self.state().authors.get(&header.author.key)?;
-        Some(Debt {
+        Some(UnpaidEntry {
             entry: id,
             debtor: author.customer,
             payee,
@@ -85,7 +90,7 @@ impl Work<'_> {
 
     /// Drafts the debt for a timely entry that a double spender's reserve does not cover. There is
     /// none if the payee is the payer's own account, or a key that nobody has enrolled.
-    pub(crate) fn review_debt(&self, id: Hash) -> Option<Debt> {
+    pub(crate) fn review_debt(&self, id: Hash) -> Option<UnpaidEntry> {
         let (state, entry) = (self.state(), self.entry(&id)?);
         let (header, payee) = (&entry.header.header, entry.opened?.payee());
         let debt = self.draft_debt(header, id, payee)?;
@@ -95,7 +100,7 @@ impl Work<'_> {
         };
         let is_stolen = state.liability.is_stolen(header);
         let held = Some(if is_stolen { HoldReason::Stolen } else { HoldReason::Review });
-        (is_owed && self.may_be_owed(header)).then_some(Debt { held, ..debt })
+        (is_owed && self.may_be_owed(header)).then_some(UnpaidEntry { held, ..debt })
     }
 
     /// Settles a decrypted late entry from its payer's account, or opens a debt for it.
@@ -104,7 +109,7 @@ impl Work<'_> {
     }
 
     /// Settles a new debt at once if it can be, and otherwise opens it.
-    pub(crate) fn owe(&mut self, mut debt: Debt) {
+    pub(crate) fn owe(&mut self, mut debt: UnpaidEntry) {
         // After a restore, a payout or the staff's decision can be back before the entry.
         match (self.effective_payout(&debt.entry), self.bank.debt_decision(&debt.entry)) {
             (Some(payout), _) if !payout.is_direct => return self.pay_out_again(&debt, payout),
@@ -114,7 +119,8 @@ impl Work<'_> {
             (_, Some(Decision::Charge)) => debt.held = None,
             (None, None) => {}
         }
-        let is_first = self.collectable(debt.debtor).next().is_none();
+        let rank = Cause::UnpaidSale(debt.entry).rank();
+        let is_first = self.collectable(debt.debtor).all(|it| it.cause.rank() != rank);
         if !(debt.held.is_none() && is_first && self.settle_debt(&debt)) {
             self.open_debt(&debt);
         }
@@ -130,28 +136,21 @@ impl Work<'_> {
         self.entry(id).and_then(author).is_some_and(|it| it.proof.is_some())
     }
 
-    pub(crate) fn open_debt(&mut self, debt: &Debt) {
-        self.record_derived(DEBT, debt, Vec::new());
+    pub(crate) fn open_debt(&mut self, debt: &UnpaidEntry) {
+        self.record_derived(UNPAID_ENTRY, debt, Vec::new());
         self.contest(debt.entry);
-        self.late_payers.insert(debt.debtor);
+        self.debtors.insert(debt.debtor);
     }
 
     /// Ends a debt's wait for staff.
-    pub(crate) fn release_debt(&mut self, debt: Debt) {
-        self.record_derived(DEBT, &Debt { held: None, ..debt }, Vec::new());
-        self.late_payers.insert(debt.debtor);
+    pub(crate) fn release_debt(&mut self, debt: UnpaidEntry) {
+        self.record_derived(UNPAID_ENTRY, &UnpaidEntry { held: None, ..debt }, Vec::new());
+        self.debtors.insert(debt.debtor);
         self.decided.insert(debt.entry);
     }
 
-    /// An account's debts that can take money now, oldest first.
-    pub(crate) fn collectable(&self, debtor: CustomerId) -> impl Iterator<Item = &Debt> {
-        self.state().debts.of(debtor).filter(move |debt| {
-            debt.held.is_none_or(|it| it.is_double_spend() && !debt.outstanding().is_zero())
-        })
-    }
-
     /// The account that pays an entry's debt. A double spender gets no further credit.
-    pub(crate) fn debited_account(&self, debt: &Debt) -> Option<Account> {
+    pub(crate) fn debited_account(&self, debt: &UnpaidEntry) -> Option<Account> {
         match self.is_forked(&debt.entry) {
             true => Some(Account::Customer(debt.debtor)),
             false => self.paid_from(self.entry(&debt.entry)?),
@@ -159,9 +158,9 @@ impl Work<'_> {
     }
 
     /// Pays the rest of a debt and settles its entry. Returns false if the account is short.
-    pub(crate) fn settle_debt(&mut self, debt: &Debt) -> bool {
+    pub(crate) fn settle_debt(&mut self, debt: &UnpaidEntry) -> bool {
         // A rebuild's loan stands for money that the account has already spent.
-        self.collect_debts();
+        self.collect(Cause::Rebuild(debt.debtor, debt.currency));
         if debt.amount.is_zero() {
             return self.refund_from_balance(debt.entry);
         }
@@ -170,7 +169,7 @@ impl Work<'_> {
         transaction.map(|it| self.record_settled(debt, it)).is_some()
     }
 
-    pub(crate) fn record_settled(&mut self, debt: &Debt, transaction: Transaction) {
+    pub(crate) fn record_settled(&mut self, debt: &UnpaidEntry, transaction: Transaction) {
         let (entry, paid) = (debt.entry, debt.amount);
         let change = Change::Decided { entry, outcome: Outcome::Settled, paid };
         self.record(change, [transaction].into());
@@ -178,7 +177,7 @@ impl Work<'_> {
     }
 
     /// Builds the transaction that pays the rest of a debt.
-    pub(crate) fn last_payment(&self, debt: &Debt, from: Account) -> Option<Transaction> {
+    pub(crate) fn last_payment(&self, debt: &UnpaidEntry, from: Account) -> Option<Transaction> {
         let entry = self.entry(&debt.entry)?;
         // Staff can charge any number of forks, whose total must remain an `Amount`.
         let grant = self.state().grant(&entry.header.header.author.key, entry.claim.serial)?;
@@ -193,7 +192,7 @@ impl Work<'_> {
 
     /// Sets aside what an account has of a held debt. The payee does not get it yet, because a thief
     /// with a copied key can sign any number of payments.
-    pub(crate) fn set_aside(&mut self, mut debt: Debt) {
+    pub(crate) fn set_aside(&mut self, mut debt: UnpaidEntry) {
         let from = Account::Customer(debt.debtor);
         let amount = self.state().books.held(from, debt.currency).min(debt.outstanding());
         // Cannot overflow: the total stays within the payment's amount.
@@ -203,15 +202,19 @@ impl Work<'_> {
 
     /// Gives back what is set aside for an entry's debt, if it has one.
     pub(crate) fn return_set_aside(&mut self, entry: &Hash) {
-        if let Some(debt) = self.state().debts.get(entry).copied() {
+        if let Some(debt) = self.state().debts.entry(entry).copied() {
             let ends = [debt.pending_account(), Account::Customer(debt.debtor)];
-            self.post_instalment(&Debt { set_aside: Amount::ZERO, ..debt }, ends, debt.set_aside);
+            self.post_instalment(
+                &UnpaidEntry { set_aside: Amount::ZERO, ..debt },
+                ends,
+                debt.set_aside,
+            );
         }
     }
 
     /// Collects the balance of an account that cannot pay the rest of a debt. It is set aside if
     /// the payee cannot be paid in parts: a clearing or a refund names one whole amount.
-    pub(crate) fn collect_instalment(&mut self, mut debt: Debt) {
+    pub(crate) fn collect_instalment(&mut self, mut debt: UnpaidEntry) {
         let from = Account::Customer(debt.debtor);
         let amount = self.state().books.held(from, debt.currency);
         if amount >= debt.outstanding() {
@@ -225,7 +228,7 @@ impl Work<'_> {
     }
 
     /// Pays a part of a debt to its payee. Returns false if the payee takes no more parts.
-    fn pay_instalment(&mut self, from: Account, amount: Amount, debt: &mut Debt) -> bool {
+    fn pay_instalment(&mut self, from: Account, amount: Amount, debt: &mut UnpaidEntry) -> bool {
         let payee = self.account_of(&debt.payee);
         let opened = self.entry(&debt.entry).and_then(|entry| entry.opened);
         let takes_part = debt.instalments < INSTALMENTS_MAX
@@ -243,10 +246,10 @@ impl Work<'_> {
     }
 
     /// Stores a changed debt together with the transfer that changed it.
-    fn post_instalment(&mut self, debt: &Debt, [from, to]: [Account; 2], amount: Amount) {
+    fn post_instalment(&mut self, debt: &UnpaidEntry, [from, to]: [Account; 2], amount: Amount) {
         let key = Key::Operation(self.draw_reference(INSTALMENT));
         if let Ok(transaction) = Transaction::transfer(key, debt.currency, from, to, amount) {
-            self.record_derived(DEBT, debt, [transaction].into());
+            self.record_derived(UNPAID_ENTRY, debt, [transaction].into());
         }
     }
 }

@@ -62,25 +62,32 @@ impl Work<'_> {
     }
 
     pub(crate) fn settle(&mut self, id: Hash, header: &Header, opened: EntryContent) {
-        let (amount, transactions) = (header.amount, self.settlement(id, header, &opened));
+        let (amount, transactions) =
+            (header.amount, self.settlement(id, header, &opened, Amount::ZERO));
         let change = Change::Decided { entry: id, outcome: Outcome::Settled, paid: amount };
         self.record(change, transactions);
         self.after_decision(id, amount);
         self.reimburse(id);
     }
 
-    /// Builds the transaction that moves an entry's amount from the reserve to the payee.
+    /// Builds the transaction that moves an entry's amount from the reserve to the payee, who
+    /// has had the part `paid_out` already.
     pub(crate) fn settlement(
         &self,
         id: Hash,
         header: &Header,
         opened: &EntryContent,
+        paid_out: Amount,
     ) -> Vec<Transaction> {
-        let (key, serial, amount) = (header.author.key, header.serial, header.amount);
+        let (key, serial) = (header.author.key, header.serial);
+        let amount = header.amount.sub(paid_out).unwrap_or_default();
         let Some(author) = self.state().authors.get(&key) else { return Vec::new() };
         let Some(grant) = author.grants.get(&serial) else { return Vec::new() };
         let reserve = Account::Reserve(header.author, serial);
-        let paid = [(Side::Debit, reserve, amount)].into_iter().chain(self.credits(opened, amount));
+        let had = (!paid_out.is_zero())
+            .then(|| (Side::Debit, self.account_of(&opened.payee()), paid_out));
+        let debits = [(Side::Debit, reserve, amount)].into_iter().chain(had);
+        let paid = debits.chain(self.credits(opened, header.amount));
         let lent = (grant.source == Source::Credit).then_some([
             (Side::Debit, Account::CustomerLoan(author.customer), amount),
             (Side::Credit, Account::CreditCommitted, amount),

@@ -3,7 +3,7 @@
 use crate::books::account::{Account, Party};
 use crate::books::transaction::{Key, Side, Transaction};
 use crate::cover::ActionError;
-use crate::debt::{Debt, HoldReason};
+use crate::debt::{HoldReason, UnpaidEntry};
 use crate::fact::{self, Fact};
 use crate::payout::{PAYOUT, Payout, opening_id};
 use crate::record::derive_id;
@@ -31,9 +31,25 @@ impl Work<'_> {
         let id = id.unwrap_or_else(|| self.draw_reference([]));
         let key = Key::Operation(core::array::from_fn(|at| *PAYOUT.get(at).unwrap_or(&id[at])));
         let posted = postings.and_then(|(of, it)| Transaction::new(key, of, it.to_vec()).ok());
-        let at_micros = self.bank.date.unwrap_or(self.now).saturating_mul(1_000_000);
-        let fact = Fact { id, at_micros, kind, data: codec::encode(data) };
+        let fact = Fact { id, at_micros: self.micros(), kind, data: codec::encode(data) };
         self.record(Change::Noted { fact }, Vec::from_iter(posted));
+    }
+
+    /// Posts a loan that stands for a credit lost in a rebuild, or its repayment. Returns false if
+    /// that would overdraw an account.
+    pub(crate) fn post_loan(
+        &mut self,
+        currency: Currency,
+        [from, to]: [Account; 2],
+        amount: Amount,
+    ) -> bool {
+        let key = Key::Operation(self.state().debts.next_loan_reference());
+        let transaction = Transaction::transfer(key, currency, from, to, amount).ok();
+        let transaction = transaction.filter(|it| self.state().books.check(it).is_ok());
+        if let Account::CustomerLoan(debtor) = from {
+            self.debtors.insert(debtor);
+        }
+        transaction.map(|it| self.record(Change::Operated, [it].into())).is_some()
     }
 
     /// Checks that the pool would back a worst case that is higher by `more` minor units.
@@ -49,13 +65,13 @@ impl Work<'_> {
     }
 
     /// Drafts the payout that takes over the debt of a recorded entry.
-    pub(crate) fn draft_payout(&self, debt: &Debt, is_claim: bool) -> Option<Payout> {
+    pub(crate) fn draft_payout(&self, debt: &UnpaidEntry, is_claim: bool) -> Option<Payout> {
         Payout::draft(debt, self.entry(&debt.entry)?.header.header.author.key, is_claim)
     }
 
     /// Advances `amount` to a debtor's account, and settles the debt from there. Returns false, and
     /// changes nothing, if the entry cannot settle.
-    pub(crate) fn pay_out(&mut self, debt: &Debt, payout: &Payout, amount: Amount) -> bool {
+    pub(crate) fn pay_out(&mut self, debt: &UnpaidEntry, payout: &Payout, amount: Amount) -> bool {
         let account = Account::Customer(debt.debtor);
         let Some(settlement) = self.last_payment(debt, account) else { return false };
         let receivable = Account::DoubleSpendReceivable(debt.debtor);
@@ -79,7 +95,7 @@ impl Work<'_> {
         if let Some(first) = first.filter(|_| !self.state().covers.parked.contains_key(entry)) {
             let ends =
                 [Account::Customer(first.debtor), Account::PendingIn(Party::Author(first.payee))];
-            let set_aside = self.bank.debt(entry).map_or(Amount::ZERO, |it| it.set_aside);
+            let set_aside = self.bank.unpaid_entry(entry).map_or(Amount::ZERO, |it| it.set_aside);
             let amount = first.amount.sub(set_aside).unwrap_or_default();
             let amount = amount.min(self.state().books.held(ends[0], first.currency));
             self.record_parked(&first, ends, amount, amount);
@@ -112,7 +128,7 @@ impl Work<'_> {
 
     /// Settles a debt that the bank had paid in a lost part of the journal. The bank advances again
     /// only what it has recovered since.
-    pub(crate) fn pay_out_again(&mut self, debt: &Debt, first: Payout) {
+    pub(crate) fn pay_out_again(&mut self, debt: &UnpaidEntry, first: Payout) {
         self.unpark_payout(&debt.entry);
         let balance = self.state().books.held(Account::Customer(debt.debtor), debt.currency);
         let short = debt.outstanding().sub(balance).unwrap_or_default();
@@ -165,23 +181,22 @@ impl Work<'_> {
         self.record_exported(fact, &closed, Some((first.currency, &postings)));
     }
 
-    /// Collects from an account what it has of a payout.
-    pub(crate) fn recover(&mut self, mut payout: Payout) {
-        let account = Account::Customer(payout.debtor);
-        let amount = self.state().books.held(account, payout.currency).min(payout.outstanding());
-        if !amount.is_zero() {
-            // Cannot overflow: the total stays within the payout's amount.
-            payout.recovered = payout.recovered.add(amount).unwrap_or(payout.amount);
-            let receivable = Account::DoubleSpendReceivable(payout.debtor);
-            let repaid = [(Side::Debit, account, amount), (Side::Credit, receivable, amount)];
-            self.record_payout(&payout, &repaid);
-        }
+    /// Collects `amount` of an entry's payout from its payer's account.
+    pub(crate) fn recover(&mut self, entry: &Hash, amount: Amount) {
+        let Some(mut payout) = self.bank.payout(entry).copied() else { return };
+        // Cannot overflow: the total stays within the payout's amount.
+        payout.recovered = payout.recovered.add(amount).unwrap_or(payout.amount);
+        let repaid = [
+            (Side::Debit, Account::Customer(payout.debtor), amount),
+            (Side::Credit, Account::DoubleSpendReceivable(payout.debtor), amount),
+        ];
+        self.record_payout(&payout, &repaid);
     }
 
-    /// Closes a payout at the pool's cost. If the payer was robbed, it also gives back what was
+    /// Closes a payout at the pool's cost. If the payer is not liable, it also gives back what was
     /// recovered.
-    pub(crate) fn write_off(&mut self, payout: Payout, is_robbed: bool) {
-        let recovered = if is_robbed { Amount::ZERO } else { payout.recovered };
+    pub(crate) fn write_off(&mut self, payout: Payout, is_liable: bool) {
+        let recovered = if is_liable { payout.recovered } else { Amount::ZERO };
         let refund = payout.recovered.sub(recovered).unwrap_or_default();
         let loss = payout.outstanding().add(refund).unwrap_or(payout.amount);
         // The pool is short only if a restore has lost its funding.
@@ -199,13 +214,13 @@ impl Work<'_> {
     }
 
     /// Lets the refunds that were held with a debt follow its decision.
-    pub(crate) fn release_refunds(&mut self, original: &Debt) {
+    pub(crate) fn release_refunds(&mut self, original: &UnpaidEntry) {
         let Account::Customer(payee) = self.account_of(&original.payee) else { return };
-        let waits = |debt: &&Debt| {
+        let waits = |debt: &&UnpaidEntry| {
             debt.held == Some(HoldReason::OriginalHeld)
                 && self.original_of(&debt.entry) == Some(original.entry)
         };
-        for debt in Vec::from_iter(self.state().debts.of(payee).filter(waits).copied()) {
+        for debt in Vec::from_iter(self.state().debts.entries_of(payee).filter(waits).copied()) {
             self.release_debt(debt);
         }
     }

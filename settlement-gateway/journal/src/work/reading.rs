@@ -2,13 +2,14 @@
 
 use crate::bank::Bank;
 use crate::intake::prepare::{Decryption, read};
+use crate::sale::Split;
 use crate::state::EntryContent;
 use crate::state::event::Change;
 use crate::work::Work;
 use alloc::vec::Vec;
 use hundi_ledger::body::Plaintext;
 use hundi_ledger::id::Hash;
-use hundi_ledger::record::entry::Entry;
+use hundi_ledger::record::entry::{Entry, Header};
 use hundi_ledger::record::receipt::{Receipt, Statement};
 use hundi_ledger::record::{Signed, Verified};
 use hundi_ledger::seal::receipt::open_as_bank;
@@ -39,7 +40,8 @@ impl Work<'_> {
     }
 
     pub(crate) fn record_opened(&mut self, entry: Hash, plaintext: &Plaintext) {
-        if let Some(opened) = retained_content(plaintext) {
+        let header = self.entry(&entry).map(|it| &it.header.header);
+        if let Some(opened) = header.and_then(|it| retained_content(it, plaintext)) {
             self.record(Change::EntryOpened { entry, opened }, Vec::new());
         }
     }
@@ -87,10 +89,11 @@ impl Work<'_> {
 }
 
 /// Extracts the fields that the bank stores from a payment or refund body.
-pub(crate) fn retained_content(plaintext: &Plaintext) -> Option<EntryContent> {
+pub(crate) fn retained_content(header: &Header, plaintext: &Plaintext) -> Option<EntryContent> {
     match plaintext {
         Plaintext::Payment(body) => {
-            Some(EntryContent::Payment { payee: body.payee, request: body.request })
+            let split = Split::read(header, body.group);
+            Some(EntryContent::Payment { payee: body.payee, request: body.request, split })
         }
         Plaintext::Refund(body) => {
             Some(EntryContent::Refund { payee: body.payee, original: body.original, sum: body.sum })

@@ -5,11 +5,13 @@ use hundi_journal::account::{Account, Party};
 use hundi_journal::audit::audit;
 use hundi_journal::bank::{Bank, HandleError, Profile};
 use hundi_journal::clearing::ClearingError;
+use hundi_journal::debt::Refusal;
 use hundi_journal::event::{Change, Event};
 use hundi_journal::input::{Input, Operation, OperationKind};
 use hundi_journal::operation::OperateError;
 use hundi_journal::output::Verdict;
 use hundi_journal::transaction::{Key, Transaction};
+use hundi_journal::verdict::refusal;
 use hundi_ledger::codec::List;
 use hundi_ledger::id::{BankNumber, Hash};
 use hundi_ledger::record::certificate::{Certificate, EpochBound};
@@ -345,4 +347,72 @@ fn payment_returned_while_its_clearing_was_lost_is_charged_again() {
     settle_window(&mut world, 30);
     assert!(world.bank.correspondents()[&OTHER].given.unpaid.is_empty());
     world.check();
+}
+
+#[test]
+fn sale_refused_after_its_clearing_is_paid_back_once() {
+    let (mut world, payer, mut log, mut other, payee) = two_banks();
+    let made = log.pay(&payer, &payee, 300);
+    world.submit_one(&made.item);
+    other.take(&give(&mut world)[0]).unwrap();
+    settle_window(&mut world, 300);
+    other.receive(300, 1).unwrap();
+    let operate = |other: &mut Other, kind, minor, reference| {
+        let operation =
+            Operation { kind, currency: inr(), amount: amount(minor), reference: [reference; 16] };
+        other.handle(Input::Operate(operation)).unwrap();
+    };
+    operate(&mut other, OperationKind::Withdraw(payee.customer), 100, 2);
+
+    world.submit_one(&receipt(&payee, &made, RefusedDeclined, 0));
+    let (_, evidence) = refusal(world.bank.past(), &network().id(), &made.id, &world.keys).unwrap();
+    other.handle(Input::TakeRefusal(Refusal { key: [0; 32], ..evidence.clone() }.into())).unwrap();
+    assert_eq!(other.held(&payee).0, 200, "evidence that does not open proves nothing");
+    for _ in 0..2 {
+        other.handle(Input::TakeRefusal(evidence.clone().into())).unwrap();
+        assert_eq!((other.held(&payee).0, other.bank.owed_by(payee.customer, inr())), (0, 100));
+    }
+    operate(&mut other, OperationKind::Fund(payee.customer), 150, 3);
+    other.handle(Input::TakeRefusal(evidence.into())).unwrap();
+    assert_eq!((other.held(&payee).0, other.bank.debts().count()), (50, 0));
+
+    other.handle(Input::GiveClearings { to: BANK }).unwrap();
+    let Change::ClearingGiven { record } = other.events.last().unwrap().change.clone() else {
+        panic!()
+    };
+    let certificates = [1, 2].map(|number| certificate(OTHER, number).encode()).into();
+    assert_eq!(world.bank.awaited_returns().count(), 1);
+    world.handle(Input::TakeClearing { record, certificates }).unwrap();
+    world.operate(OperationKind::ReceiveWindow(OTHER), 300).unwrap();
+    assert_eq!((world.held(1), world.bank.awaited_returns().count()), (300, 0));
+    assert_eq!(world.outcome(&made), Some(Outcome::Settled), "a published outcome never changes");
+    world.check();
+    other.check();
+}
+
+#[test]
+fn refund_to_another_bank_cannot_exceed_its_cleared_sale() {
+    let mut world = World::new();
+    let ((shop, mut log), stranger) = (world.payer(1, 1_000), Wallet::new(OTHER, customer(9), 9));
+    let (sale, payee) = (Hash([7; 32]), shop.key());
+    let payments =
+        List::new(vec![ClearedPayment { entry: sale, payee, amount: amount(100) }]).unwrap();
+    let clearing = Clearing { bank: OTHER, to: BANK, payments, ..first_clearing() };
+    let record = sign(&network().id(), clearing, &*keys(OTHER).settle).unwrap().encode();
+    let certificates = [1, 2].map(|number| certificate(OTHER, number).encode()).into();
+    world.handle(Input::TakeClearing { record, certificates }).unwrap();
+    for (minor, outcome) in
+        [(60, Outcome::Settled), (41, Outcome::RejectedRefund), (40, Outcome::Settled)]
+    {
+        let refund = log.refund(&shop, &stranger, sale, minor, true);
+        world.submit_one(&refund.item);
+        assert_eq!(world.outcome(&refund), Some(outcome), "{minor}");
+    }
+    world.check();
+}
+
+fn first_clearing() -> Clearing {
+    let (mut world, payer, mut log, _, payee) = two_banks();
+    world.submit_one(&log.pay(&payer, &payee, 100).item);
+    (*Signed::<Clearing>::decode(&network().id(), &give(&mut world)[0]).unwrap()).clone()
 }

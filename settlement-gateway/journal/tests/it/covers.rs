@@ -137,7 +137,7 @@ fn double_spend_sets_money_aside_at_once_and_closes_early_when_covered() {
     let mut it = Market::new(150);
     it.submit_all();
     assert_eq!(it.balances(), [0, 100, 0, 0]);
-    let set_aside = it.world.bank.debts().map(|debt| debt.set_aside.minor());
+    let set_aside = it.world.bank.unpaid_entries().map(|debt| debt.set_aside.minor());
     assert_eq!(set_aside.sum::<u64>(), 150);
     assert!(matches!(it.close(), Err(HandleError::CloseCase(CloseCaseError::TooEarly(_)))));
     it.world.fund(customer(1), 70);
@@ -324,7 +324,7 @@ fn robbed_customer_loses_only_the_limit() {
             it.world.act(Action::FindRobbed(it.cheat.key())).unwrap();
             assert_eq!(it.balances(), [500, 100, 100, if is_closed { 100 } else { 0 }]);
         }
-        let held = it.world.bank.debt(&it.sales[2].id).and_then(|debt| debt.held);
+        let held = it.world.bank.unpaid_entry(&it.sales[2].id).and_then(|debt| debt.held);
         assert_eq!(held, (!is_closed).then_some(HoldReason::Stolen));
         assert_eq!(it.world.bank.limit_blocker(customer(1)), None);
     }
@@ -407,7 +407,7 @@ fn replayed_payout_waits_for_its_missing_entry() {
     it.world.submit(&[&it.sales[0].item, &it.sales[2].item]);
     for _ in 0..2 {
         it.world.rebuild_from(&[], &records);
-        assert_eq!(it.world.bank.debt(&it.sales[2].id).unwrap().set_aside, amount(0));
+        assert_eq!(it.world.bank.unpaid_entry(&it.sales[2].id).unwrap().set_aside, amount(0));
     }
     assert_eq!(it.claim(1), Err(ClaimError::AlreadyPaid));
     assert_eq!((it.balances(), it.used(1)), ([0, 100, 100, 0], 100));
@@ -621,7 +621,7 @@ fn random_claims_are_paid_once_within_the_worst_case() {
             let open = run
                 .world
                 .bank
-                .debts()
+                .unpaid_entries()
                 .map(|it| it.entry)
                 .chain(run.world.bank.payouts().map(|it| it.entry));
             let entry = Vec::from_iter(open).get(usize::from(b % 3)).copied();
@@ -644,4 +644,15 @@ fn random_claims_are_paid_once_within_the_worst_case() {
     });
     result.unwrap();
     assert!(paid.get() > 30, "{paid:?}");
+}
+
+#[test]
+fn write_off_gives_back_what_is_set_aside() {
+    let mut it = Market::new(60);
+    it.submit_all();
+    assert_eq!(it.balances()[0], 0);
+    it.resolve(1, Resolution::WriteOff);
+    it.resolve(2, Resolution::WriteOff);
+    assert_eq!(it.balances()[0], 60);
+    assert_eq!(it.world.balance(Account::GuaranteePool), i128::from(POOL) - 200);
 }

@@ -4,7 +4,7 @@ use crate::world::*;
 use hundi_journal::account::{Account, Party};
 use hundi_journal::audit::{Finding, audit};
 use hundi_journal::bank::{Bank, Profile};
-use hundi_journal::debt::{Debt, Decision, HoldReason, LATE_SECONDS};
+use hundi_journal::debt::{Decision, HoldReason, LATE_SECONDS, UnpaidEntry};
 use hundi_journal::input::{GrantTerms, Input, Operation, OperationKind};
 use hundi_journal::output::{RetryReason, Verdict};
 use hundi_journal::rebuild::accounts::Accounts;
@@ -43,7 +43,7 @@ impl World {
     }
 
     fn hold_reason(&self, made: &Made) -> Option<HoldReason> {
-        self.bank.debt(&made.id)?.held
+        self.bank.unpaid_entry(&made.id)?.held
     }
 }
 
@@ -58,7 +58,7 @@ fn late_payment_settles_once_from_the_account() {
     world.submit(&[&made[0].item, &made[1].item, &made[2].item]);
     assert_eq!(world.outcome(&made[2]), Some(Outcome::RejectedUncovered), "beyond the limit");
     assert_eq!(world.three(), [50, 150, 100]);
-    assert_eq!(world.bank.debts().count(), 0);
+    assert_eq!(world.bank.unpaid_entries().count(), 0);
 }
 
 #[test]
@@ -68,7 +68,7 @@ fn short_account_pays_oldest_debt_first_as_money_arrives() {
     world.release_leaving([25, 0, 0]);
     world.submit(&[&made[0].item, &made[1].item]);
     assert_eq!(world.three(), [0, 25, 0]);
-    let owed = world.bank.debts_of(customer(1)).map(|debt| debt.outstanding().minor());
+    let owed = world.bank.unpaid_entries_of(customer(1)).map(|debt| debt.outstanding().minor());
     assert_eq!(owed.collect::<Vec<_>>(), [35, 40]);
     assert_eq!(world.bank.debts_to(customer(3)).count(), 1);
     world.fund(customer(1), 45);
@@ -76,7 +76,7 @@ fn short_account_pays_oldest_debt_first_as_money_arrives() {
     assert_eq!(made.each_ref().map(|it| world.outcome(it)), [Some(Settled), Some(Contested)]);
     world.fund(customer(1), 45);
     assert_eq!(world.three(), [15, 60, 40]);
-    assert_eq!(world.bank.debts().count(), 0);
+    assert_eq!(world.bank.unpaid_entries().count(), 0);
     let lines = world.bank.statement(customer(2)).filter(|it| it.key == Key::Settle(made[0].id));
     assert_eq!(lines.map(|it| it.change).collect::<Vec<_>>(), [35, 25]);
 }
@@ -190,7 +190,7 @@ fn one_coin_does_not_circle_between_mutual_debtors() {
     world.submit(&[&asha_log.pay(&asha, &ravi, 100).item, &ravi_log.pay(&ravi, &asha, 100).item]);
     assert!(world.events.len() - before < 50);
     world.fund(customer(1), 100);
-    assert_eq!((world.three(), world.bank.debts().count()), ([101, 0, 0], 0));
+    assert_eq!((world.three(), world.bank.unpaid_entries().count()), ([101, 0, 0], 0));
 }
 
 #[test]
@@ -201,7 +201,7 @@ fn late_refund_goes_towards_the_debt_in_either_order() {
         let made = [shop_log.refund(&shop, &payer, sale.id, 40, spends), sale];
         world.release_leaving([25, 100, 0]);
         order.iter().for_each(|at| drop(world.submit_one(&made[*at].item)));
-        assert_eq!((world.three(), world.bank.debts().count()), ([5, 120, 0], 0));
+        assert_eq!((world.three(), world.bank.unpaid_entries().count()), ([5, 120, 0], 0));
     }
 }
 
@@ -259,7 +259,7 @@ fn charged_refund_from_the_account_waits_for_funds_across_a_rebuild() {
     assert_eq!(made.each_ref().map(|it| world.outcome(it)), [Some(Contested); 2]);
     assert_rebuilds(&world, &made, vec![0]);
     world.fund(customer(1), 45);
-    assert_eq!((world.three(), world.bank.debts().count()), ([25, 20, 0], 0));
+    assert_eq!((world.three(), world.bank.unpaid_entries().count()), ([25, 20, 0], 0));
     world.handle(Input::Bulletin).unwrap();
     assert_rebuilds(&world, &made, vec![0]);
 }
@@ -331,7 +331,7 @@ pub fn assert_rebuilds(world: &World, made: &[Made], backups: Vec<usize>) {
     let records: Vec<Record> = world.events.iter().filter_map(Record::of).collect();
     let summary = |bank: &Bank| {
         let rows = bank.books().trial_balance().filter(|row| row.balance != 0);
-        let debts = bank.debts().map(|it| (it.entry, it.outstanding(), it.held));
+        let debts = bank.unpaid_entries().map(|it| (it.entry, it.outstanding(), it.held));
         let payouts = bank.payouts().map(|it| (it.entry, it.outstanding(), it.held));
         (
             Vec::from_iter(rows.map(|row| (row.account, row.balance))),
@@ -364,7 +364,8 @@ fn audit_finds_a_debt_collected_from_another_account() {
     for is_instalment in [true, false] {
         let mut events = world.events.clone();
         let mut posting = events.iter_mut().filter(|it| !it.transactions.is_empty());
-        let event = posting.rfind(|it| Debt::of(&it.change).is_some() == is_instalment).unwrap();
+        let event =
+            posting.rfind(|it| UnpaidEntry::of(&it.change).is_some() == is_instalment).unwrap();
         let (key, sum) = (event.transactions[0].key(), event.transactions[0].postings()[0].amount);
         let [from, to] = [3, 2].map(|n| Account::Customer(customer(n)));
         event.transactions[0] = Transaction::transfer(key, inr(), from, to, sum).unwrap();

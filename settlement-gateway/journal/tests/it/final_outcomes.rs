@@ -53,7 +53,11 @@ fn assert_rejections_stand(name: &str) {
         }
         let about = format!("from event {backup}, submitted: {is_submitted}");
         assert_eq!(outcomes(&world.events), expected, "{about}");
-        assert_eq!((balances(&world), world.bank.debts().count()), (balances(&lost), 0), "{about}");
+        assert_eq!(
+            (balances(&world), world.bank.unpaid_entries().count()),
+            (balances(&lost), 0),
+            "{about}"
+        );
     }
 }
 
@@ -78,7 +82,10 @@ fn resuming_rejects_a_contested_sale_that_a_checkpoint_shows_as_rejected() {
         let all = outcomes(events).into_iter();
         Vec::from_iter(all.filter(|it| it.1 == Some(Outcome::RejectedUncovered)))
     };
-    assert_eq!((rejected(&world.events), world.bank.debts().count()), (rejected(&old.events), 0));
+    assert_eq!(
+        (rejected(&world.events), world.bank.unpaid_entries().count()),
+        (rejected(&old.events), 0)
+    );
 }
 
 /// The refusal is lost, and the payment is next in the log once its predecessor has settled again.
@@ -119,7 +126,10 @@ fn settled_and_returned_payments_keep_their_outcomes_after_their_grant_has_ended
         }
         world.submit_one(&returned.item);
         assert_eq!(world.outcome(&returned), Some(outcome));
-        assert_eq!((balances(&world), world.bank.debts().count()), ([90 - withdrawn, 10, 0, 0], 0));
+        assert_eq!(
+            (balances(&world), world.bank.unpaid_entries().count()),
+            ([90 - withdrawn, 10, 0, 0], 0)
+        );
     }
 }
 

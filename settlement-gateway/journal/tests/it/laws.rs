@@ -6,7 +6,7 @@ use crate::tally::Beside;
 use crate::world::*;
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::bank::Profile;
-use hundi_journal::debt::{Debt, Decision};
+use hundi_journal::debt::{Decision, UnpaidEntry};
 use hundi_journal::event::Change;
 use hundi_journal::input::{GrantTerms, Input, OperationKind};
 use hundi_journal::output::Verdict;
@@ -578,30 +578,31 @@ fn random_late_payments_are_paid_once_or_owed() {
         for &(what, a, b, c, flag) in late {
             // Small deposits keep the accounts short.
             run.act((what, a, if what % 16 == 13 { b % 8 } else { b }, c, flag), &mut reached);
-            let held = run.world.bank.debts().find(|debt| debt.held.is_some() && a < 32).copied();
+            let held =
+                run.world.bank.unpaid_entries().find(|debt| debt.held.is_some() && a < 32).copied();
             if let Some(debt) = held {
                 let decision = if flag { Decision::Charge } else { Decision::Deny };
                 run.world.handle(Input::Note(decision.fact(debt.entry, 1))).unwrap();
             }
             run.world.check();
             tally.check(&run.world.events, &run.world.bank);
-            for debt in run.world.bank.debts().filter(|debt| debt.held.is_none()) {
+            for debt in run.world.bank.unpaid_entries().filter(|debt| debt.held.is_none()) {
                 assert_eq!(run.world.balance(Account::Customer(debt.debtor)), 0, "{debt:?}");
             }
         }
         run.settle_down(&[], &mut reached);
         (1..=4).for_each(|n| run.world.fund(customer(n), 10_000));
         run.world.check();
-        assert!(run.world.bank.debts().all(|debt| debt.held.is_some()));
+        assert!(run.world.bank.unpaid_entries().all(|debt| debt.held.is_some()));
         // Every honest payment that no clerk had to decide now counts like a timely one.
         for known in run.known.iter_mut().filter(|it| it.author != CHEAT) {
             let (bank, id) = (&run.world.bank, &known.made.id);
-            let is_for_staff = bank.debt(id).is_some() || bank.debt_decision(id).is_some();
+            let is_for_staff = bank.unpaid_entry(id).is_some() || bank.debt_decision(id).is_some();
             known.in_time |= bank.entry(id).is_some() && !is_for_staff;
         }
         run.nobody_honest_lost(&mut reached);
         let posted = run.world.events.iter().filter(|it| !it.transactions.is_empty());
-        *instalments.borrow_mut() += posted.filter_map(|it| Debt::of(&it.change)).count();
+        *instalments.borrow_mut() += posted.filter_map(|it| UnpaidEntry::of(&it.change)).count();
         Ok(())
     });
     result.unwrap();

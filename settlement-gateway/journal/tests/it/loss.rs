@@ -56,7 +56,7 @@ fn payments_preceding_double_spend_are_paid_even_if_last() {
     assert_eq!(world.outcome(&a), Some(Outcome::Contested), "somebody may still give money up");
     close(&mut world, &payer);
     assert_eq!(
-        world.bank.debt(&a.id).map(|it| (it.held, it.outstanding())),
+        world.bank.unpaid_entry(&a.id).map(|it| (it.held, it.outstanding())),
         Some((None, amount(40)))
     );
     assert_eq!((world.held(1), world.held(2), world.held(3), world.held(4)), (0, 60, 0, 40));
@@ -179,7 +179,7 @@ fn double_spend_payout_excludes_related_aware_and_refusing_payees() {
     close(&mut world, &payer);
     assert_eq!(world.outcome(&first), Some(Outcome::Settled));
     assert_eq!(world.outcome(&to_own), Some(Outcome::RejectedUncovered));
-    let owed = world.bank.debt(&to_linked.id).map(|it| it.outstanding());
+    let owed = world.bank.unpaid_entry(&to_linked.id).map(|it| it.outstanding());
     assert_eq!((owed, world.held(3)), (Some(amount(10)), 0), "only the payer's own money pays it");
     assert_eq!(world.outcome(&to_knowing), Some(Outcome::RejectedFrozen));
     assert_eq!(world.outcome(&to_refusing), Some(Outcome::RejectedRefused));

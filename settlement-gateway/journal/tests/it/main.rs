@@ -30,6 +30,7 @@ mod renewal;
 mod reserves;
 mod resumed;
 mod rotation;
+mod sales;
 mod shuffle;
 mod signed;
 mod suspense;

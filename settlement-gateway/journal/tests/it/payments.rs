@@ -19,7 +19,8 @@ fn paginated_history_lists_each_payment_once_for_both_parties() {
     world.submit_one(&log.close(&payer).item);
     for (n, directions) in [(1, [false, true, true]), (2, [true, false, false])] {
         let all: Vec<_> = world.bank.payments(customer(n), u64::MAX).collect();
-        let found: Vec<_> = all.iter().map(|it| (it.id, it.sum().minor(), it.outgoing)).collect();
+        let found: Vec<_> =
+            all.iter().map(|it| (it.id, it.entry.sum().minor(), it.outgoing)).collect();
         let ids = [(refund.id, 10), (closed.id, 20), (first.id, 30)];
         let expected = ids.into_iter().zip(directions).map(|((id, sum), way)| (id, sum, way));
         assert_eq!(found, expected.collect::<Vec<_>>(), "customer {n}");

@@ -109,7 +109,7 @@ fn journals_of_earlier_releases_replay_to_same_balances() {
             past.add(&network().id(), event);
         }
         let restored = Bank::restore(network(), profile, &journal.snapshot, past);
-        let is_shared = journal.snapshot.starts_with(b"hundi journal format 13");
+        let is_shared = journal.snapshot.starts_with(b"hundi journal format 14");
         assert!(restored.is_some() || !is_shared, "gateways of one format share snapshots");
         assert!(restored.is_none_or(|restored| restored.snapshot() == bank.snapshot()));
         journal.snapshot = bank.snapshot();

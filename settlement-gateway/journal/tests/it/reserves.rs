@@ -170,7 +170,7 @@ fn reclosing_review_resolves_leftover_contested_payments() {
     let mut outcomes = made.map(|made| bank.entry(&made.id).unwrap().standing.outcome());
     outcomes.sort();
     assert_eq!(outcomes, [Outcome::Settled, Outcome::Settled, Outcome::Contested].map(Some));
-    assert_eq!(Vec::from_iter(bank.debts().map(|it| it.held)), [None]);
+    assert_eq!(Vec::from_iter(bank.unpaid_entries().map(|it| it.held)), [None]);
     let again = bank.handle(UNTIL, [2; 32], close, &world.keys).unwrap_err();
     assert_eq!(again, HandleError::CloseCase(CloseCaseError::NotOpen));
 }

@@ -377,6 +377,37 @@ fn payment_that_staff_paid_out_is_not_also_a_debt() {
 }
 
 #[test]
+fn lost_sale_is_paid_once_by_staff_and_cover_in_either_order() {
+    for is_claim_first in [false, true] {
+        let (mut world, payer, mut log, [shop, _], _) = village(100);
+        world.operate(OperationKind::Provision, 500).unwrap();
+        world.cover(&shop, 400, 100).unwrap();
+        let (backup, made) = (world.events.clone(), log.pay(&payer, &shop, 30));
+        world.submit_one(&made.item);
+        let mut restored = World::of(&backup, START);
+        restored.submit_one(&newest_checkpoint(&world, &payer));
+        restored.handle(Input::Resume).unwrap();
+        restored.tick_at(CLAIM_UNTIL + DAY);
+        let pay_out =
+            OperationKind::PayOut { author: payer.key(), serial: Serial(1), to: customer(2) };
+        for is_claim in [is_claim_first, !is_claim_first] {
+            // The second may be refused.
+            if is_claim {
+                _ = restored.claim(&shop, &made);
+            } else {
+                _ = restored.operate(pay_out, 30);
+            }
+            assert_eq!(
+                [restored.held(1), restored.held(2)],
+                [70, 30],
+                "{is_claim_first} {is_claim}"
+            );
+        }
+        restored.check();
+    }
+}
+
+#[test]
 fn late_payment_lost_in_a_restore_settles_again() {
     let (mut world, payer, mut log, [payee, _], _) = village(100);
     world.tick_at(CLAIM_UNTIL);

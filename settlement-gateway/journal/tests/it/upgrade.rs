@@ -195,7 +195,11 @@ fn assert_charges_nobody(old: &OldBooks, expected: [u64; 4]) {
             rebuild(&mut world, &lost, &old.records);
             let about = format!("from event {backup}, resumed: {has_resumed}");
             assert_eq!(outcomes(&world.events), outcomes(&old.events), "{about}");
-            assert_eq!((balances(&world), world.bank.debts().count()), (expected, 0), "{about}");
+            assert_eq!(
+                (balances(&world), world.bank.unpaid_entries().count()),
+                (expected, 0),
+                "{about}"
+            );
         }
         assert_eq!(world.bank.format(), FORMAT);
     }
@@ -219,7 +223,9 @@ fn rebuild_without_checkpoints_holds_what_a_closed_case_left_unpaid() {
     records.retain(|it| !matches!(Item::decode(&network().id(), it), Ok(Item::Checkpoint(_))));
     let mut world = World::of(&old.events[..*old.backups.last().unwrap()], old.now);
     rebuild(&mut world, &old.open(), &records);
-    let [debt] = Vec::from_iter(world.bank.debts().copied())[..] else { panic!("not one debt") };
+    let [debt] = Vec::from_iter(world.bank.unpaid_entries().copied())[..] else {
+        panic!("not one debt")
+    };
     assert_eq!((debt.held, debt.paid), (Some(HoldReason::Review), amount(0)));
     world.handle(Input::CloseCase { author: payer(), denied: vec![debt.entry] }).unwrap();
     assert_eq!(balances(&world), balances(&old.open()));

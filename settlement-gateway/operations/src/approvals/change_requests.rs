@@ -19,7 +19,7 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::paging::numeric_cursor;
 use hundi_gateway_service::period::parse_day;
 use hundi_gateway_service::rbac::Principal;
-use hundi_gateway_service::{Service, account_ref, parse};
+use hundi_gateway_service::{Service, account_ref, effects, parse};
 use hundi_gateway_storage::db::change_requests::{self, ChangeRequestFilter};
 use hundi_gateway_storage::db::{Database, staff};
 use hundi_gateway_types::base::error_code::ErrorCode;
@@ -30,6 +30,7 @@ use hundi_gateway_types::dto::change_requests::{
     ChangeRequest as ChangeRequestResponse, ChangeRequests, NewChangeRequest,
     State as RequestState,
 };
+use hundi_gateway_types::dto::effects::Effect;
 use hundi_gateway_types::dto::staff::Role::{Reviewer, Support, Teller};
 use hundi_journal::account::CustomerId;
 use serde::Deserialize;
@@ -156,7 +157,40 @@ async fn check(
         Some(share) => !share.fits(&app).await?,
         None => false,
     };
-    Ok(ApprovalCheckResponse { waits: waits.or(is_over.then_some(ApprovalReason::Parts)) })
+    let (effects, problem) = match preview(&app, &principal, &request).await {
+        Ok(found) => (app.with_db(|db| effects::with_names(db, found)).await?, None),
+        Err(problem) if problem.is_server_error() => return Err(problem),
+        Err(problem) => (Vec::new(), Some(problem.to_dto())),
+    };
+    let waits = waits.or(is_over.then_some(ApprovalReason::Parts));
+    Ok(ApprovalCheckResponse { waits, effects, problem })
+}
+
+/// Returns the effects that a change request would have now.
+async fn preview(
+    app: &Arc<Service>,
+    principal: &Principal,
+    request: &change_requests::ChangeRequest,
+) -> Result<Vec<Effect>, Problem> {
+    let Some((command, at)) = app.find_change(&request.path) else { return Ok(Vec::new()) };
+    let number = Some(OperationId(request.id));
+    let call = Call { app: Arc::clone(app), by: principal.clone(), at, number };
+    command.preview(call, request.body.as_bytes()).await
+}
+
+/// Fails unless a request would do now what its checker was shown.
+async fn check_unchanged(
+    app: &Arc<Service>,
+    principal: &Principal,
+    request: &change_requests::ChangeRequest,
+) -> Result<(), Problem> {
+    let shown = effects::shown(app, request.id).await?.unwrap_or_default();
+    match preview(app, principal, request).await {
+        Ok(now) if now != shown => Err(effects::changed()),
+        // The handler may find that the same has been done meanwhile.
+        Err(problem) if problem.is_server_error() || !shown.is_empty() => Err(problem),
+        _ => Ok(()),
+    }
 }
 
 /// Returns what a request that needs no approval otherwise adds to its maker's total of the day.
@@ -184,9 +218,9 @@ async fn submit(
     }
     check_reason_length(&submission.reason)?;
     let (request, minute, waits) = draft(&app, &principal, &mut submission).await?;
-    let precheck = app.find_change(&request.path).and_then(|(command, _)| command.precheck);
-    if let Some(precheck) = precheck.filter(|_| waits.is_some()) {
-        precheck(&app, &submission.body).await?;
+    let is_known = app.with_db(move |db| change_requests::exists(db, &request.id)).await?;
+    if waits.is_some() && !is_known {
+        preview(&app, &principal, &request).await?;
     }
     let is_numbered = minute == 0;
     // The request's ID includes the current minute, so a double click across a minute boundary
@@ -222,7 +256,7 @@ async fn submit(
         (Some(waits), _) => explain_approval(waits),
         (None, Some(share)) if !share.reserve(&app).await? => explain_day_limit(),
         (None, share) => {
-            let done = execute(&app, &principal, stored.clone()).await?;
+            let done = execute(&app, &principal, stored.clone(), Ok(())).await?;
             if done.status != RequestState::Refused || !is_valid_body {
                 return Ok(done);
             }
@@ -236,6 +270,12 @@ async fn submit(
             }
         }
     };
+    let (id, shown) = match preview(&app, &principal, &stored).await {
+        Ok(shown) => (stored.id, shown),
+        Err(problem) if problem.is_server_error() => return Err(problem),
+        Err(problem) => return execute(&app, &principal, stored, Err(problem)).await,
+    };
+    app.with_db(move |db| effects::store(db, &id, &shown)).await?;
     if stored.state != RequestState::Waits {
         // Mark the request as pending, and store why it needs approval for the approver to read.
         let number = stored.id;
@@ -253,14 +293,16 @@ async fn submit(
     render_one(&app, &principal, stored).await
 }
 
-/// Executes a change request and records its outcome.
+/// Executes a change request, if it has passed its `checks`, and records its outcome.
 async fn execute(
     app: &Arc<Service>,
     principal: &Principal,
     mut request: change_requests::ChangeRequest,
+    checks: Result<(), Problem>,
 ) -> Result<ChangeRequestResponse, Problem> {
-    let done = match app.find_change(&request.path) {
-        Some((command, at)) => {
+    let done = match checks.map(|()| app.find_change(&request.path)) {
+        Err(problem) => Err(problem),
+        Ok(Some((command, at))) => {
             // Whoever retries a colleague's interrupted request vouches for it.
             let checker = Some(request.colleague.as_str())
                 .filter(|it| !it.is_empty())
@@ -274,7 +316,7 @@ async fn execute(
             let input = if is_body { request.body.clone().into_bytes() } else { Vec::new() };
             command.execute(call, input).await
         }
-        None => Err(Problem::not_found("this gateway does not support the requested change")),
+        Ok(None) => Err(Problem::not_found("this gateway does not support the requested change")),
     };
     let (state, answer, link) = outcome(&done);
     (request.state, request.answer) = (state, answer.to_string());
@@ -351,7 +393,10 @@ async fn decide(
         change_requests::find(db, &number)
     });
     let mut rendered = match decision.await? {
-        Some(request) if body.agree => execute(&app, &principal, request).await?,
+        Some(request) if body.agree => {
+            let checks = check_unchanged(&app, &principal, &request).await;
+            execute(&app, &principal, request, checks).await?
+        }
         Some(request) => render_one(&app, &principal, request).await?,
         None => {
             return Err(Problem::conflict(
@@ -404,7 +449,15 @@ async fn retry(
             .with_code(ErrorCode::Role));
         }
     }
-    execute(&app, &principal, request).await
+    // The first attempt may have done some or all of it, but nothing new may be added.
+    if let Some(shown) = effects::shown(&app, request.id).await?
+        && let Ok(now) = preview(&app, &principal, &request).await
+        && !now.iter().all(|it| shown.contains(it))
+    {
+        let detail = "this may have been done already, and would now move other amounts: check, and submit a new change request if it was not";
+        return Err(Problem::conflict(detail).with_code(ErrorCode::ChangedMeanwhile));
+    }
+    execute(&app, &principal, request, Ok(())).await
 }
 
 /// Filters and pagination for listing change requests.
@@ -509,8 +562,19 @@ pub(crate) async fn render_all(
     requests: Vec<change_requests::ChangeRequest>,
 ) -> Result<Vec<ChangeRequestResponse>, Problem> {
     let names = staff_names(app).await?;
-    let mut rendered: Vec<ChangeRequestResponse> =
-        requests.into_iter().map(|request| render(app, request, principal, &names)).collect();
+    let requests = app.with_db(|db| {
+        let with_effects = |it: change_requests::ChangeRequest| {
+            let has_waited = it.state == RequestState::Waits || !it.colleague.is_empty();
+            let shown = has_waited.then(|| effects::shown_with_names(db, &it.id));
+            Ok((shown.transpose()?.unwrap_or_default(), it))
+        };
+        requests.into_iter().map(with_effects).collect::<Result<Vec<_>, _>>()
+    });
+    let rendered = requests.await?.into_iter().map(|(effects, request)| ChangeRequestResponse {
+        effects,
+        ..render(app, request, principal, &names)
+    });
+    let mut rendered = Vec::from_iter(rendered);
     for request in rendered.iter_mut().filter(|it| it.by != principal.login()) {
         tills::conceal_in_request(app, principal, &request.path, &mut request.body).await?;
     }
@@ -577,6 +641,7 @@ fn render(
         currency: None,
         path: request.path,
         body: serde_json::from_str(&request.body).unwrap_or_default(),
+        effects: Vec::new(),
         reason: request.reason,
         status: request.state,
         second_name: second.as_deref().map(name),

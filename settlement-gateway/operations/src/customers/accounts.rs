@@ -2,7 +2,7 @@
 
 use hundi_api::customer::{Account, AccountStatus, Accounts};
 use hundi_gateway_payments::accounts::{debts, manage};
-use hundi_gateway_payments::dto::debts::LateTotals;
+use hundi_gateway_payments::dto::debts::DebtTotals;
 use hundi_gateway_payments::dto::payments::Payments;
 use hundi_gateway_payments::payments::list::{self, PaymentFilter};
 use hundi_gateway_service::Service;
@@ -50,14 +50,14 @@ struct AccountWithDebts {
     #[schema(required = false)]
     debts: Vec<Debt>,
     #[serde(flatten)]
-    late: LateTotals,
+    late: DebtTotals,
 }
 
 async fn show(Call { app, by: me, at, .. }: Call) -> Result<AccountWithDebts, Problem> {
     let closed = me.closed.iter().find(|(it, _)| account_ref::names(&at, *it));
     let account = closed.map_or_else(|| me.account(Some(&at)), Ok)?.clone();
     let debts = debts::list(&app, account.0).await?;
-    let late = debts::late_totals(&app, account.0).await?;
+    let late = debts::totals(&app, account.0).await?;
     let account = render(&app, vec![account]).await?.pop();
     let account = account.ok_or_else(|| Problem::internal("the account was not rendered"))?;
     let status = closed.map_or(AccountStatus::Open, |_| AccountStatus::Closed);

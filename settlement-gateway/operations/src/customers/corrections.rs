@@ -53,7 +53,10 @@ async fn close(Call { app, at: account, .. }: Call) -> Result<Account, Problem> 
         let detail = "this is the bank's own account for fees or exchange: it stays open";
         return Err(Problem::conflict(detail).with_code(ErrorCode::HouseAccount));
     }
-    // Another gateway may just have booked a debt.
+    // A debt that is held, or set aside in full, counts too.
+    let unpaid =
+        app.bank.ask(move |bank| bank.debts_of(customer).map(|it| it.unpaid().minor()).sum());
+    let unpaid: u64 = unpaid.await?;
     projection::catch_up(&app).await?;
     let view = show_account(&app, customer, row.clone()).await?;
     let currency = parse_currency(&view.currency).map_err(Problem::conflict)?;
@@ -79,7 +82,7 @@ async fn close(Call { app, at: account, .. }: Call) -> Result<Account, Problem> 
         ),
         (view.pending_minor, "is pending for this account: wait for it to arrive"),
         (
-            view.owes_minor,
+            view.owes_minor.max(unpaid),
             "is owed by this account: collect it, or write off what is owed to the bank",
         ),
     ] {

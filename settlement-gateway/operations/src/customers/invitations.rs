@@ -20,6 +20,7 @@ use hundi_gateway_storage::db::{
     Database, INVITATION_SECONDS, Invitation, InvitationId, currency_bounds, invitations, risk,
 };
 use hundi_gateway_types::dto::change_requests::ApprovalReason;
+use hundi_gateway_types::dto::effects::{CASH, Effect, EffectKind, merged};
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::invitations::{
     Confirm, Invitation as InvitationResponse, InvitationLink, InvitationStatus, Invitations,
@@ -54,6 +55,7 @@ pub fn commands() -> Vec<Command> {
             confirm,
         )
         .scopes(MANAGE_FUNDS)
+        .with_preview(preview_confirmation)
         .with_approval_policy(|app, _, _, body| confirmation_policy(app, body).boxed()),
     ]
 }
@@ -226,6 +228,21 @@ async fn confirmation_policy(
         Ok(None)
     })
     .await
+}
+
+/// Names the phone that shows the digits now, and the account that it joins.
+async fn preview_confirmation(
+    Call { app, .. }: Call,
+    body: Confirm,
+) -> Result<Vec<Effect>, Problem> {
+    let (typed, mut all) = (plain_digits(&body.digits), Vec::new());
+    for it in app.with_db(move |db| invitations::with_digits(db, &typed)).await? {
+        let Some(guest) = it.guest.as_ref().filter(|_| it.confirmed.is_none()) else { continue };
+        let device = AuthorId { bank: app.number, key: guest.author };
+        all.push(EffectKind::Access.of(device, it.customer(), it.currency, 0));
+        all.extend(merged([EffectKind::Pay.of(CASH, it.customer(), it.currency, it.fund.minor())]));
+    }
+    Ok(all)
 }
 
 /// Confirms an invitation by the six-digit code on the invitee's phone, then posts its initial

@@ -1,7 +1,6 @@
 //! Customer search by name, account number, device ID or personal details, with optional fuzzy
 //! matching.
 
-use hundi_gateway_payments::accounts::debts;
 use hundi_gateway_payments::accounts::manage::{add_life_cycle, devices, render};
 use hundi_gateway_service::Service;
 use hundi_gateway_service::account_ref;
@@ -84,7 +83,6 @@ async fn list(Call { app, .. }: Call, filter: AccountFilter) -> Result<Accounts,
         Ok::<_, Problem>((shown.collect::<Vec<_>>(), next))
     });
     let (shown, next) = shown.await??;
-    let debts = debts::totals(&app).await?;
     let noted = app.with_db(move |db| {
         let customers: Vec<CustomerId> = shown.iter().map(|(customer, _)| *customer).collect();
         let mut phones = if_migrated(holders::phones(db, &customers))?;
@@ -96,7 +94,6 @@ async fn list(Call { app, .. }: Call, filter: AccountFilter) -> Result<Accounts,
             closed.filter_map(Result::transpose).collect::<Result<_, StoreError>>()?
         };
         let noted = |(customer, account): (CustomerId, Account)| Account {
-            owes_minor: account.owes_minor + debts.get(&account.account).unwrap_or(&0),
             phone: phones.remove(&customer),
             details: details_index.get(&customer).map(|it| Details {
                 notes: String::new(),

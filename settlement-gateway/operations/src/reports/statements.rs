@@ -7,7 +7,6 @@ mod payments;
 
 use axum::http::{HeaderValue, header};
 use axum::response::{IntoResponse, Response};
-use hundi_gateway_payments::accounts::cash_slips;
 use hundi_gateway_payments::accounts::recovered::RecoveryHistory;
 use hundi_gateway_payments::accounts::trial_balance::saturating_i64;
 use hundi_gateway_payments::policy::offline_review;
@@ -29,6 +28,7 @@ use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_gateway_types::base::time_zone;
 use hundi_gateway_types::dto::sweep_rules::SweepTrigger;
 use hundi_journal::account::{Account, CustomerId, Party};
+use hundi_journal::debt::first_correction;
 use hundi_journal::input::is_part;
 use hundi_journal::movements::{Movement, Period};
 use hundi_journal::rebuild::is_advance;
@@ -204,6 +204,7 @@ fn render(
         by_bank: matches!(movement.key, Key::Operation(reference) if names.by_bank.contains(&reference)),
         recovered: recovered.lost_since(movement).is_some(),
         refund_of: names.returned(movement).unwrap_or_default(),
+        payment_id: movement.about.map(|it| it.to_string()).unwrap_or_default(),
         change_minor: saturating_i64(movement.change),
         balance_minor: saturating_i64(movement.balance),
         id: line_id(movement),
@@ -234,6 +235,7 @@ fn render(
 impl StatementContext {
     fn kind(&self, movement: &Movement) -> Kind {
         match movement.key {
+            _ if movement.is_set_aside => Kind::Correction,
             _ if movement.is_refund => Kind::Refund,
             Key::Operation(reference)
                 if is_part(&reference) || self.returned.contains_key(&reference) =>
@@ -241,7 +243,7 @@ impl StatementContext {
                 Kind::Refund
             }
             Key::Operation(reference)
-                if is_advance(&reference) || cash_slips::first_correction(&reference).is_some() =>
+                if is_advance(&reference) || first_correction(&reference).is_some() =>
             {
                 Kind::Correction
             }
@@ -307,6 +309,7 @@ struct StatementContext {
     by_bank: BTreeSet<[u8; 16]>,
     /// Maps each refund's reference to that of the original payment.
     returned: BTreeMap<[u8; 16], String>,
+    language: Language,
 }
 
 impl StatementContext {
@@ -332,7 +335,7 @@ impl StatementContext {
         }
         let zone = app.state.config.zone.clone();
         let named = app.with_db(move |db| {
-            let mut context = Self { others, ..Self::default() };
+            let mut context = Self { others, language, ..Self::default() };
             for leg in legs {
                 if let Some(step) = step_lines::find(db, &leg)? {
                     context.memos.insert(leg, step_lines::describe(&step, &zone, language));
@@ -372,7 +375,12 @@ impl StatementContext {
 
     /// Returns the original payment's reference if the movement is a refund.
     fn returned(&self, movement: &Movement) -> Option<String> {
-        let Key::Operation(reference) = movement.key else { return None };
+        let Key::Operation(reference) = movement.key else {
+            return movement
+                .about
+                .filter(|_| self.kind(movement) == Kind::Refund)
+                .map(|it| it.to_string());
+        };
         let from_escrow = || holds::refunded_share(&customer(&movement.other?)?, &reference);
         self.returned
             .get(&reference)
@@ -390,7 +398,22 @@ impl StatementContext {
     /// encrypted and unavailable here. If a delegate made the payment, online or offline, the memo
     /// starts with their name.
     fn memo(&self, movement: &Movement) -> String {
+        if movement.is_set_aside {
+            return set_aside_memo(movement, self.language).to_owned();
+        }
         reference(movement).and_then(|it| self.memos.get(&it)).cloned().unwrap_or_default()
+    }
+}
+
+fn set_aside_memo(movement: &Movement, language: Language) -> &'static str {
+    let is_refused = matches!(movement.key, Key::Return(_));
+    match (language, movement.change < 0, is_refused) {
+        (Language::En, true, false) => "Set aside for an unpaid sale",
+        (Language::En, true, true) => "Set aside to return a refused sale",
+        (Language::En, false, _) => "No longer set aside",
+        (Language::Hi, true, false) => "बकाया बिक्री के लिए अलग रखा गया",
+        (Language::Hi, true, true) => "अस्वीकार की गई बिक्री लौटाने के लिए अलग रखा गया",
+        (Language::Hi, false, _) => "अलग रखी राशि वापस",
     }
 }
 
@@ -404,7 +427,7 @@ async fn counterparties(
     let (network, bank) = (app.network, app.number);
     let found = app.with_journal(move |journal| {
         let party = |movement: &Movement| {
-            let entry = || past.entry(&network, &view::entry_id(&movement.key)?);
+            let entry = || past.entry(&network, &movement.key.entry()?);
             let other = movement.other?;
             Some(match (movement.key, other) {
                 // Cash has no counterparty; the line's kind already identifies it.

@@ -13,6 +13,7 @@ use hundi_gateway_service::{Service, parse};
 use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::staff::Role::Admin;
+use hundi_journal::debt::Debt;
 use hundi_ledger::id::{PublicKey, Serial};
 use hundi_service::money::show;
 use std::sync::Arc;
@@ -47,7 +48,10 @@ async fn list(
     let payers = Vec::from_iter(stored.iter().map(payer));
     let found = app.bank.ask(move |bank| {
         let owner = |key: Option<PublicKey>| Some(bank.authors().get(&key?)?.customer);
-        (Vec::from_iter(payers.into_iter().map(owner)), bank.rebuild_debts())
+        (
+            Vec::from_iter(payers.into_iter().map(owner)),
+            Vec::from_iter(bank.rebuild_debts().copied()),
+        )
     });
     let (owners, debts) = found.await?;
     let total = (stored.len() + debts.len()) as u64;
@@ -63,7 +67,7 @@ async fn list(
         detail: task.detail,
         account: owner.map(|it| it.to_string()),
     });
-    let debts = debts.into_iter().map(|(account, currency, owed)| RestoreTask {
+    let debts = debts.into_iter().map(|Debt { debtor: account, currency, owed, .. }| RestoreTask {
         id: None,
         kind: "debt".to_owned(),
         status: "waiting".to_owned(),

@@ -1,5 +1,4 @@
-//! Cash transaction metadata: validation of the memo and paper slip number shown on statements, and
-//! the reference format that identifies corrections in the books.
+//! Cash transaction metadata: validation of the memo and paper slip number shown on statements.
 
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_types::base::bounds::MEMO_CHARS_MAX;
@@ -9,26 +8,6 @@ use hundi_service::money::plain_digit;
 
 /// Maximum length of a paper slip's number, in characters.
 const SLIP_CHARS_MAX: usize = 40;
-
-/// Prefix that marks a transaction's 16-byte reference as correcting an earlier deposit or
-/// withdrawal. Other references are random or hashes, so they will not match by accident.
-const CORRECTION_PREFIX: [u8; 8] = *b"corrects";
-
-/// Derives the reference for correction `number` (counted from 0) of the cash transaction `of`.
-pub(crate) fn correction_reference(of: &[u8; 16], number: u8) -> [u8; 16] {
-    let mut reference = [number; 16];
-    reference[..8].copy_from_slice(&CORRECTION_PREFIX);
-    reference[8..15].copy_from_slice(&blake3::derive_key("hundi 2026 corrected cash", of)[..7]);
-    reference
-}
-
-/// Given the reference of any correction to a cash transaction, returns the reference of correction
-/// 0, which identifies the whole series. Returns `None` if it is not a correction.
-pub fn first_correction(reference: &[u8; 16]) -> Option<[u8; 16]> {
-    let mut first = *reference;
-    first[15] = 0;
-    reference.starts_with(&CORRECTION_PREFIX).then_some(first)
-}
 
 /// Normalises and validates a one-line payment memo. A blank memo becomes `None`.
 pub fn parse_memo(text: Option<String>) -> Result<Option<String>, Problem> {

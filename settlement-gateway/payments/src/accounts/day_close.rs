@@ -1,7 +1,7 @@
 //! End-of-day close and daily reports. Closing a day stores a snapshot of its totals, which later
 //! changes to the books do not affect.
 
-use super::day_totals::{DayTotals, Totals};
+use super::day_totals::{DayTotals, Share, Totals};
 use super::device_owners::DeviceOwners;
 use super::recovered::RecoveryHistory;
 use hundi_gateway_service::Service;
@@ -19,6 +19,7 @@ use hundi_gateway_types::dto::days::{Day, Days};
 use hundi_gateway_types::dto::integrations::ApiScope::{Manage, Read};
 use hundi_gateway_types::dto::rail_cases::{OpenRailCase, OpenRailCases};
 use hundi_gateway_types::dto::staff::Role::Reviewer;
+use hundi_journal::event::Change;
 use hundi_journal::past::Topic;
 use hundi_ledger::id::{Hash, NetworkId};
 use jiff::ToSpan;
@@ -71,6 +72,7 @@ impl RunningTotals {
         (network, zone): (&NetworkId, &Zone),
         from: Date,
         (events, recovered): (u64, &RecoveryHistory),
+        share: impl Fn(&Change) -> Share,
     ) -> Result<(), StoreError> {
         // Start no earlier than the end of the last closed day. After a time zone change, events
         // already counted in a closed day could otherwise be counted again under another date.
@@ -87,7 +89,10 @@ impl RunningTotals {
         }
         let Self { next, totals, recovered, .. } = self;
         journal.read(*next, &mut |event| {
-            totals.add(network, zone, recovered, &event);
+            if event.number > events {
+                return false;
+            }
+            totals.add(network, zone, recovered, (&event, share(&event.change)));
             *next = event.number + 1;
             true
         })
@@ -204,7 +209,8 @@ async fn count_rejections(
 /// Computes live totals for every day since `from`.
 async fn load_open_days(app: &Arc<Service>, zone: &Zone, from: Date) -> Result<OpenDays, Problem> {
     let (shared, zone) = (Arc::clone(app), zone.clone());
-    let (events, past) = app.bank.ask(|bank| (bank.events(), bank.past().clone())).await?;
+    let (events, past, sales) =
+        app.bank.ask(|bank| (bank.events(), bank.past().clone(), bank.sales([]))).await?;
     let (recovered, owners) = (RecoveryHistory::load(app).await?, DeviceOwners::load(app).await?);
     let refused = count_rejections(app, &zone, from).await?;
     let read = app.with_journal(move |journal| {
@@ -212,7 +218,7 @@ async fn load_open_days(app: &Arc<Service>, zone: &Zone, from: Date) -> Result<O
             shared.domain::<DayCache>().0.lock().unwrap_or_else(PoisonError::into_inner);
         let place = (&shared.network, &zone);
         known.totals.owners = owners;
-        known.catch_up(journal, place, from, (events, &recovered))?;
+        known.catch_up(journal, place, from, (events, &recovered), |it| Share::of(&sales, it))?;
         let about =
             |entry: &Hash| past.about(&shared.network, &Topic::Entry(*entry), u64::MAX, usize::MAX);
         known.totals.reclassify_returns(place.1, &recovered, events, about);
@@ -378,7 +384,13 @@ mod tests {
             let (zone, mut known) =
                 (zone_after_close(&closed, set).unwrap(), RunningTotals::default());
             known
-                .catch_up(&journal, (&network, &zone), utc.day(0), (2, &RecoveryHistory::default()))
+                .catch_up(
+                    &journal,
+                    (&network, &zone),
+                    utc.day(0),
+                    (2, &RecoveryHistory::default()),
+                    |_| Share::WHOLE,
+                )
                 .unwrap();
             let open = known.totals.days.iter();
             let open =

@@ -3,7 +3,6 @@
 //! An entry is a record signed by a device, usually an offline payment. A return reverses a settled
 //! payment that its payee refused.
 
-use super::cash_slips;
 use super::device_owners::DeviceOwners;
 use super::recovered::RecoveryHistory;
 use hundi_gateway_service::posting::lookup;
@@ -15,12 +14,14 @@ use hundi_gateway_types::base::time_zone::Zone;
 use hundi_gateway_types::dto::bookings::BookingKind;
 use hundi_gateway_types::dto::days::{Day, Figures, Hour, HourFigures};
 use hundi_journal::account::{Account, CustomerId};
-use hundi_journal::debt::Debt;
+use hundi_journal::debt::UnpaidEntry;
+use hundi_journal::debt::{correction_reference, first_correction};
 use hundi_journal::event::{Change, Event};
 use hundi_journal::hold::EscrowId;
 use hundi_journal::input::is_part;
 use hundi_journal::rebuild::is_advance;
-use hundi_journal::state::EntryContent;
+use hundi_journal::sale::{Sales, Split};
+use hundi_journal::state::{EntryContent, EntryState};
 use hundi_journal::transaction::{Key, Side, Transaction};
 use hundi_ledger::id::{AuthorId, Hash, NetworkId};
 use hundi_ledger::money::Currency;
@@ -47,6 +48,47 @@ pub(crate) struct DayTotals {
     hours: BTreeMap<u8, BTreeMap<Currency, HourFigures>>,
     /// Number of the day's last journal event.
     pub(crate) last_event: u64,
+}
+
+/// How an event counts in the number of payments. A sale counts once, with its first part.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Share {
+    count: u64,
+    /// The sale's total, unless it is the event's own amount.
+    total_minor: Option<u64>,
+    is_refund: bool,
+}
+
+impl Share {
+    pub(crate) const WHOLE: Self = Self { count: 1, total_minor: None, is_refund: false };
+
+    pub(crate) fn of(sales: &Sales, change: &Change) -> Self {
+        let id = match change {
+            Change::Paid { opened: EntryContent::Payment { split: Split::Whole, .. }, .. } => {
+                return Self::WHOLE;
+            }
+            Change::Paid { entry, .. } | Change::Decided { entry, .. } => *entry,
+            _ => return Self::WHOLE,
+        };
+        // A copy, so that the entries of a whole day do not stay in memory.
+        let mut sales = sales.clone();
+        let Some(entry) = sales.entry(&id) else { return Self::WHOLE };
+        let sale = sales.of(&entry);
+        // A rejection counts with the first part that was rejected.
+        let is_rejected = |it: &EntryState| it.standing.outcome().is_some_and(is_rejection);
+        let is_first = match change {
+            Change::Decided { outcome, .. } if is_rejection(*outcome) => {
+                sale.parts().iter().find(|it| is_rejected(it)).is_none_or(|it| it.claim.id == id)
+            }
+            _ => entry.opened.and_then(|it| it.part()).map_or(sale.id() == id, |it| it.index == 0),
+        };
+        let total_minor = Some(sale.total().minor());
+        Self { count: is_first.into(), total_minor, is_refund: entry.refund_of().is_some() }
+    }
+}
+
+fn is_rejection(outcome: Outcome) -> bool {
+    !matches!(outcome, Outcome::Settled | Outcome::Contested | Outcome::Returned)
 }
 
 /// Working state for the day being aggregated. Reset when the date changes.
@@ -79,7 +121,7 @@ pub(crate) struct Totals {
     payees: BTreeMap<Hash, AuthorId>,
     /// Events that reverse a settled payment because its payee refused it, queued for
     /// `reclassify_returns`.
-    returned: Vec<Event>,
+    returned: Vec<(Event, Share)>,
 }
 
 impl Totals {
@@ -88,7 +130,7 @@ impl Totals {
         network: &NetworkId,
         zone: &Zone,
         recovered: &RecoveryHistory,
-        event: &Event,
+        (event, share): (&Event, Share),
     ) {
         let quarter = event.at / QUARTER_HOUR_SECONDS;
         let (_, day, hour) = match self.last_local_time {
@@ -117,15 +159,13 @@ impl Totals {
                 self.resubmitted.insert(header.header.id(network));
             }
             Change::Decided { outcome: Outcome::Returned, .. } if !is_recovered => {
-                self.returned.push(event.clone());
+                self.returned.push((event.clone(), share));
             }
             Change::Decided { entry, outcome, .. }
                 if !self.non_payments.remove(entry)
                     && !is_recovered
-                    && !matches!(
-                        outcome,
-                        Outcome::Settled | Outcome::Contested | Outcome::Returned
-                    ) =>
+                    && share.count > 0
+                    && is_rejection(*outcome) =>
             {
                 *day.rejected.entry(format::outcome(*outcome)).or_default() += 1;
             }
@@ -133,7 +173,7 @@ impl Totals {
         }
         match is_recall {
             true => day.last_event = event.number,
-            false => day.add((event, hour), is_recovered, (&mut self.today, &self.owners)),
+            false => day.add((event, share, hour), is_recovered, (&mut self.today, &self.owners)),
         }
     }
 
@@ -171,9 +211,9 @@ impl Totals {
         about: impl Fn(&Hash) -> Vec<Event>,
     ) {
         let returned = mem::take(&mut self.returned).into_iter();
-        let (returned, later): (Vec<_>, _) = returned.partition(|it| it.number <= known);
+        let (returned, later): (Vec<_>, _) = returned.partition(|(it, _)| it.number <= known);
         self.returned = later;
-        for back in returned {
+        for (back, share) in returned {
             let Change::Decided { entry, .. } = &back.change else { continue };
             let about = about(entry);
             let was_recovered = about.iter().any(|event| match &event.change {
@@ -190,7 +230,7 @@ impl Totals {
             if zone.day(paid.at) == day
                 && let Some(day) = self.days.get_mut(&day)
             {
-                day.reclassify_as_rejected(entry, (paid, zone.hour(paid.at)), &back);
+                day.reclassify_as_rejected(entry, (paid, zone.hour(paid.at)), (&back, share));
             }
         }
     }
@@ -207,11 +247,6 @@ fn debits(transaction: &Transaction, of: impl Fn(&Account) -> bool) -> u64 {
     debits.map(|posting| posting.amount.minor()).sum()
 }
 
-/// Returns whether the change settles a refund of an earlier payment.
-fn is_refund(change: &Change) -> bool {
-    matches!(change, Change::Paid { opened: EntryContent::Refund { .. }, .. })
-}
-
 fn by_code(currencies: &BTreeMap<Currency, Figures>) -> BTreeMap<String, Figures> {
     currencies.iter().map(|(it, figures)| (it.code(), *figures)).collect()
 }
@@ -221,26 +256,26 @@ fn by_code(currencies: &BTreeMap<Currency, Figures>) -> BTreeMap<String, Figures
 fn add_transaction(
     figures: &mut Figures,
     transaction: &Transaction,
-    change: &Change,
+    (event, share): (&Event, Share),
 ) -> Option<u64> {
     match transaction.key() {
         // A late payment counts once and in full, when its last instalment settles it.
-        _ if Debt::of(change).is_some() => {}
-        Key::Settle(_) if is_refund(change) => {
-            figures.refunds += 1;
-            figures.refunded_minor += debits(transaction, |it| matches!(it, Account::Reserve(..)));
-        }
+        _ if UnpaidEntry::of(&event.change).is_some() || event.sets_aside(transaction) => {}
         Key::Settle(_) => {
-            let paid = match change {
+            let paid = match &event.change {
                 Change::Decided { paid, .. } => paid.minor(),
                 _ => debits(transaction, |it| matches!(it, Account::Reserve(..))),
             };
-            figures.payments += 1;
-            figures.paid_minor += paid;
-            return Some(paid);
+            if !share.is_refund {
+                figures.payments += share.count;
+                figures.paid_minor += paid;
+                return Some(paid);
+            }
+            figures.refunds += share.count;
+            figures.refunded_minor += paid;
         }
         Key::Refund(_) | Key::Return(_) => {
-            figures.refunds += 1;
+            figures.refunds += share.count;
             // Refunding a payment made on credit also debits the bank's undrawn credit commitments.
             // Skip that debit, or the refunded amount would count twice.
             figures.refunded_minor +=
@@ -325,8 +360,8 @@ impl CurrentDay {
         if !is_in && to.account != Account::Nostro {
             return false;
         }
-        let Some(first) = cash_slips::first_correction(&reference) else {
-            self.cash.insert(cash_slips::correction_reference(&reference, 0), is_in);
+        let Some(first) = first_correction(&reference) else {
+            self.cash.insert(correction_reference(&reference, 0), is_in);
             return false;
         };
         let minor = from.amount.minor().cast_signed();
@@ -343,7 +378,7 @@ impl CurrentDay {
 impl DayTotals {
     fn add(
         &mut self,
-        (event, hour): (&Event, u8),
+        (event, share, hour): (&Event, Share, u8),
         is_recovered: bool,
         (today, owners): (&mut CurrentDay, &DeviceOwners),
     ) {
@@ -360,7 +395,7 @@ impl DayTotals {
             let paid = match &booking {
                 Some(booking) => add_booking(figures, booking),
                 None if today.apply_correction(figures, transaction) => None,
-                None => add_transaction(figures, transaction, &event.change),
+                None => add_transaction(figures, transaction, (event, share)),
             };
             if let Some(paid) = paid.filter(|_| !is_recovered) {
                 let customers = transaction
@@ -376,9 +411,10 @@ impl DayTotals {
                     today.active.extend(payer);
                 }
                 self.active = today.active.len() as u64;
-                self.sizes.entry(currency).or_default()[size_bucket(paid, currency)] += 1;
+                self.sizes.entry(currency).or_default()
+                    [size_bucket(share.total_minor.unwrap_or(paid), currency)] += share.count;
                 let of_hour = self.hours.entry(hour).or_default().entry(currency).or_default();
-                of_hour.payments += 1;
+                of_hour.payments += share.count;
                 of_hour.paid_minor += paid;
             }
         }
@@ -388,12 +424,17 @@ impl DayTotals {
     /// Moves a payment or refund that its payee refused from the settled totals to the rejected
     /// count. `paid` is the event that settled it, in `hour`, and `back` is the event that reversed
     /// it.
-    fn reclassify_as_rejected(&mut self, entry: &Hash, (paid, hour): (&Event, u8), back: &Event) {
+    fn reclassify_as_rejected(
+        &mut self,
+        entry: &Hash,
+        (paid, hour): (&Event, u8),
+        (back, share): (&Event, Share),
+    ) {
         let posted = (posted(paid, Key::Settle(*entry)), posted(back, Key::Return(*entry)));
         let (Some(settled), Some(returned)) = posted else { return };
         let (mut settled_figures, mut returned_figures) = (Figures::default(), Figures::default());
-        let minor = add_transaction(&mut settled_figures, settled, &paid.change);
-        add_transaction(&mut returned_figures, returned, &back.change);
+        let minor = add_transaction(&mut settled_figures, settled, (paid, share));
+        add_transaction(&mut returned_figures, returned, (back, share));
         if settled_figures.paid_minor + settled_figures.refunded_minor
             != returned_figures.refunded_minor
         {
@@ -410,14 +451,14 @@ impl DayTotals {
         let refunded = settled_figures.refunded_minor + returned_figures.refunded_minor;
         figures.refunded_minor = figures.refunded_minor.saturating_sub(refunded);
         self.currencies.retain(|_, figures| *figures != Figures::default());
-        *self.rejected.entry(format::outcome(Outcome::RejectedRefused)).or_default() += 1;
+        *self.rejected.entry(format::outcome(Outcome::RejectedRefused)).or_default() += share.count;
         if let (Some(minor), Some(sizes)) = (minor, self.sizes.get_mut(&currency)) {
-            sizes[size_bucket(minor, currency)] =
-                sizes[size_bucket(minor, currency)].saturating_sub(1);
+            let of_size = &mut sizes[size_bucket(share.total_minor.unwrap_or(minor), currency)];
+            *of_size = of_size.saturating_sub(share.count);
         }
         let of_hour = self.hours.get_mut(&hour).and_then(|all| all.get_mut(&currency));
         if let (Some(minor), Some(of_hour)) = (minor, of_hour) {
-            of_hour.payments = of_hour.payments.saturating_sub(1);
+            of_hour.payments = of_hour.payments.saturating_sub(share.count);
             of_hour.paid_minor = of_hour.paid_minor.saturating_sub(minor);
         }
         for all in self.hours.values_mut() {
@@ -476,7 +517,12 @@ mod tests {
             event(5, midnight + 3_600, Key::Operation([2; 16]), asha, ravi, 100),
             event(6, midnight + 3_600, Key::Operation([3; 16]), ravi, Account::Nostro, 40),
         ] {
-            totals.add(&NetworkId([0; 32]), &zone, &RecoveryHistory::default(), &event);
+            totals.add(
+                &NetworkId([0; 32]),
+                &zone,
+                &RecoveryHistory::default(),
+                (&event, Share::WHOLE),
+            );
         }
         let days: Vec<Day> = totals.days.iter().map(|(date, day)| day.to_report(*date)).collect();
         let of = |day: &Day| day.currencies["INR"];
@@ -502,8 +548,7 @@ mod tests {
     #[test]
     fn cash_correction_adjusts_totals_only_on_same_day() {
         let (midnight, asha) = (1_797_897_600, Account::Customer(CustomerId([1; 16])));
-        let corrects =
-            |of, number| Key::Operation(cash_slips::correction_reference(&[of; 16], number));
+        let corrects = |of, number| Key::Operation(correction_reference(&[of; 16], number));
         let mut totals = Totals::default();
         for event in [
             event(1, midnight - 4, Key::Operation([1; 16]), Account::Nostro, asha, 5_000),
@@ -512,7 +557,12 @@ mod tests {
             event(4, midnight - 1, corrects(2, 0), asha, Account::Nostro, 180),
             event(5, midnight, corrects(1, 1), asha, Account::Nostro, 50),
         ] {
-            totals.add(&NetworkId([0; 32]), &Zone::default(), &RecoveryHistory::default(), &event);
+            totals.add(
+                &NetworkId([0; 32]),
+                &Zone::default(),
+                &RecoveryHistory::default(),
+                (&event, Share::WHOLE),
+            );
         }
         let days = totals.days.iter().map(|(date, day)| day.to_report(*date).currencies["INR"]);
         let sums: Vec<_> = days.map(|it| (it.in_minor, it.out_minor, it.corrected_minor)).collect();
@@ -550,7 +600,7 @@ mod tests {
         ];
         let mut totals = Totals::default();
         for event in &events {
-            totals.add(&NetworkId([0; 32]), &zone, &recovered, event);
+            totals.add(&NetworkId([0; 32]), &zone, &recovered, (event, Share::WHOLE));
         }
         let about = |entry: &Hash| {
             let is_it = |it: &&Event| posted(it, Key::Settle(*entry)).is_some();

@@ -1,109 +1,132 @@
-//! The debts that the bank collects as money arrives: from cash corrections, and from external
-//! payments that were undone. `cash_debts` and `external::books::receivables` collect them.
-//! Totals also include unpaid offline payments, which the journal collects for their payees.
+//! An account's debts as its holder and staff see them. The journal keeps and collects them all.
 
-use super::cash_debts;
+use super::receipts;
 use super::trial_balance::available_balance;
-use crate::dto::debts::LateTotals;
-use hundi_gateway_service::Service;
+use crate::dto::debts::DebtTotals;
+use hundi_gateway_service::command::{Call, Command, find_page};
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::paging::{Page, Paged, bad_cursor, paged};
 use hundi_gateway_service::safety::projection;
-use hundi_gateway_storage::db::external::bookings::{PaymentStep, RECEIVABLES, debtor_key};
+use hundi_gateway_service::{Service, account_ref};
 use hundi_gateway_storage::db::external::step_lines;
-use hundi_gateway_types::dto::bookings::Debt;
+use hundi_gateway_types::base::payment_id::PaymentId;
+use hundi_gateway_types::dto::bookings::Debt as AccountDebt;
+use hundi_gateway_types::dto::cash::Cash;
+use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::bank::Bank;
-use hundi_journal::debt::{Debt as PaymentDebt, HoldReason};
-use hundi_journal::state::EntryContent;
+use hundi_journal::debt::{Cause, Debt};
 use hundi_ledger::money::Currency;
 use hundi_service::money::show;
-use std::collections::BTreeMap;
+use serde::{Deserialize, Serialize};
+use std::cmp::Reverse;
+use utoipa::{IntoParams, ToSchema};
 
-/// Lists an account's debts with their causes, oldest first.
-pub async fn list(app: &Service, account: CustomerId) -> Result<Vec<Debt>, Problem> {
-    let external = app.with_db(move |db| {
-        let mut all = Vec::new();
-        for booking in RECEIVABLES.about(db, &debtor_key(&account.0))? {
-            let Some(PaymentStep { payment, after, .. }) = booking.step else { continue };
-            let step = step_lines::latest_debit(db, &payment.0)?;
-            all.push(Debt {
-                id: payment.to_string(),
-                kind: "external_payment",
-                created_at: step.as_ref().map_or(0, |it| it.payment_created_at),
-                owed_minor: after.owed_minor,
-                step,
-            });
-        }
-        Ok(all)
+pub fn commands() -> Vec<Command> {
+    vec![
+        find_page("/v1/cash-debts", "List debts left by cash corrections", list_cash)
+            .scopes(&[Read]),
+    ]
+}
+
+/// Filter for the list of debts.
+#[derive(Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+struct DebtFilter {
+    /// Only this account's debts.
+    account: Option<String>,
+}
+
+/// Corrected cash transactions on which customers still owe money.
+#[derive(Serialize, ToSchema)]
+struct CashDebts {
+    debts: Vec<Cash>,
+}
+
+async fn list_cash(
+    Call { app, .. }: Call,
+    filter: DebtFilter,
+    wanted: Page,
+) -> Result<Paged<CashDebts>, Problem> {
+    let debtor = account_ref::resolve_any(&app, filter.account.as_deref()).await?;
+    let of_cash = |cause| if let Cause::CashCorrection(id) = cause { Some(id) } else { None };
+    let (debts, next) = page(&app, (debtor, of_cash), wanted).await?;
+    projection::catch_up(&app).await?;
+    let debts = receipts::find_all(&app, debts.into_iter().map(|(id, _)| id).collect()).await?;
+    Ok(paged(CashDebts { debts }, next))
+}
+
+/// Selects the debts of one cause, by the ID of their cash transaction or external payment.
+pub type Subject = fn(Cause) -> Option<[u8; 16]>;
+
+/// Returns a page of the debts of one cause, newest first, for one account or for all.
+pub async fn page(
+    app: &Service,
+    (debtor, subject): (Option<CustomerId>, Subject),
+    page: Page,
+) -> Result<(Vec<([u8; 16], Debt)>, Option<String>), Problem> {
+    let before =
+        page.after.as_deref().map_or(Ok(u64::MAX), str::parse).map_err(|_| bad_cursor())?;
+    let found = app.bank.ask(move |bank| {
+        let all =
+            bank.debts().filter(|it| it.number < before && debtor.is_none_or(|of| of == it.debtor));
+        Vec::from_iter(all.filter_map(|it| Some((subject(it.cause)?, *it))))
     });
-    let mut all: Vec<Debt> = external.await?;
-    for receipt in cash_debts::outstanding(app, Some(account)).await? {
-        all.push(Debt {
-            id: receipt.id,
-            kind: "cash_correction",
-            created_at: receipt.created_at,
-            owed_minor: receipt.owed_minor,
-            step: None,
+    let (mut found, size) = (found.await?, page.size()?);
+    found.sort_by_key(|(_, it)| Reverse(it.number));
+    let next = (found.len() > size).then(|| found[size - 1].1.number.to_string());
+    found.truncate(size);
+    Ok((found, next))
+}
+
+/// Lists what an account owes for cash corrections and external payments, oldest first.
+pub async fn list(app: &Service, account: CustomerId) -> Result<Vec<AccountDebt>, Problem> {
+    let debts = app.bank.ask(move |bank| Vec::from_iter(bank.debts_of(account).copied())).await?;
+    let mut all = Vec::new();
+    for Debt { cause, owed, .. } in debts {
+        let (id, created_at, step) = match cause {
+            Cause::CashCorrection(id) => {
+                (id, receipts::find(app, id).await?.map(|it| it.created_at), None)
+            }
+            Cause::Chargeback(id) => {
+                let step =
+                    projection::with_db(app, move |db| step_lines::latest_debit(db, &id)).await?;
+                (id, step.as_ref().map(|it| it.payment_created_at), step)
+            }
+            _ => continue,
+        };
+        let (id, created_at) = (PaymentId(id).to_string(), created_at.unwrap_or(0));
+        all.push(AccountDebt {
+            id,
+            kind: cause.word(),
+            created_at,
+            owed_minor: owed.minor(),
+            step,
         });
     }
-    all.sort_by_key(|it| it.created_at);
     Ok(all)
 }
 
-/// Returns what an account owes the bank and its payees, in minor units.
-pub(crate) async fn owed_minor(app: &Service, account: CustomerId) -> Result<u64, Problem> {
-    let late = app.bank.ask(move |bank| {
-        bank.debts_of(account).filter_map(|it| owed_by_payer(bank, it)).fold(0, u64::saturating_add)
-    });
-    let late = late.await?;
-    Ok(owed_to_bank(app, account).await?.saturating_add(late))
-}
-
-pub async fn late_totals(app: &Service, account: CustomerId) -> Result<LateTotals, Problem> {
-    let totals = app.bank.ask(move |bank| LateTotals {
-        late_owed_minor: bank
-            .debts_of(account)
-            .filter_map(|it| owed_by_payer(bank, it))
-            .chain(
-                bank.payouts_of(account)
-                    .filter(|it| is_payers(it.held))
-                    .map(|it| it.outstanding().minor()),
-            )
-            .filter(|minor| *minor > 0)
-            .reduce(u64::saturating_add),
+pub async fn totals(app: &Service, account: CustomerId) -> Result<DebtTotals, Problem> {
+    let totals = app.bank.ask(move |bank| DebtTotals {
+        owed_minor: owed_for(bank, account, |_| true),
+        late_owed_minor: owed_for(bank, account, |cause| cause.entry().is_some()),
         late_due_minor: bank
             .debts_to(account)
-            .map(|it| unpaid_minor(bank, it))
+            .map(|it| it.unpaid().minor())
             .reduce(u64::saturating_add),
     });
     Ok(totals.await?)
 }
 
-/// Returns the part of a debt that its payee has not received.
-fn unpaid_minor(bank: &Bank, debt: &PaymentDebt) -> u64 {
-    match bank.open_entries().get(&debt.entry).and_then(|it| it.opened) {
-        // A refund has no instalments, and its debt has no amount if it spends no offline limit.
-        Some(EntryContent::Refund { sum, .. }) => sum.minor(),
-        _ => debt.unpaid().minor(),
-    }
-}
-
-/// Returns the part of a debt that is still to be collected.
-pub(crate) fn outstanding_minor(bank: &Bank, debt: &PaymentDebt) -> u64 {
-    unpaid_minor(bank, debt).saturating_sub(debt.set_aside.minor())
-}
-
-fn owed_by_payer(bank: &Bank, debt: &PaymentDebt) -> Option<u64> {
-    is_payers(debt.held).then(|| outstanding_minor(bank, debt))
-}
-
-/// A payment that may be a thief's, or was rejected, counts only once staff have charged it.
-fn is_payers(held: Option<HoldReason>) -> bool {
-    !matches!(held, Some(HoldReason::Blocked | HoldReason::Stolen | HoldReason::Rejected))
-}
-
-async fn owed_to_bank(app: &Service, account: CustomerId) -> Result<u64, Problem> {
-    Ok(list(app, account).await?.iter().map(|it| it.owed_minor).fold(0, u64::saturating_add))
+/// Returns what an account is liable for, for the selected causes. `None` stands for nothing.
+pub(super) fn owed_for(
+    bank: &Bank,
+    account: CustomerId,
+    is_selected: fn(Cause) -> bool,
+) -> Option<u64> {
+    let debts = bank.debts_of(account).filter(|it| it.is_liability() && is_selected(it.cause));
+    debts.map(|it| it.owed.minor()).reduce(u64::saturating_add).filter(|minor| *minor > 0)
 }
 
 /// Refuses a payment of `minor` if the rest of the online balance would not cover the account's
@@ -113,49 +136,23 @@ pub async fn check_covered(
     account: CustomerId,
     (currency, minor): (Currency, u64),
 ) -> Result<(), Problem> {
-    projection::catch_up(app).await?;
-    let owed = owed_to_bank(app, account).await?;
-    if owed == 0 {
-        return Ok(());
-    }
-    let balance =
-        app.bank.ask(move |bank| available_balance(bank, Account::Customer(account), currency));
-    if balance.await?.saturating_sub(minor) >= owed {
+    let read = app.bank.ask(move |bank| {
+        let debts = bank.debts_of(account).filter(|it| it.is_collectable());
+        let owed = debts.map(|it| it.owed.minor()).fold(0, u64::saturating_add);
+        (owed, available_balance(bank, Account::Customer(account), currency))
+    });
+    let (owed, balance) = read.await?;
+    if balance.saturating_sub(minor) >= owed {
         return Ok(());
     }
     Err(Problem::conflict(format!(
-        "this account owes the bank {}: add money to pay that debt, then try again",
+        "this account owes {}: add money to pay that debt, then try again",
         show(owed, currency)
     )))
 }
 
-/// Whether an account owes money for an external payment, including by a step that another gateway
-/// has just booked.
+/// Whether an account owes money for an external payment.
 pub async fn is_debtor(app: &Service, account: CustomerId) -> Result<bool, Problem> {
-    projection::catch_up(app).await?;
-    let owed = app.with_db(move |db| RECEIVABLES.about(db, &debtor_key(&account.0))).await?;
-    Ok(owed.iter().filter_map(|it| it.step).any(|it| it.after.owed_minor > 0))
-}
-
-/// Returns what each debtor owes, in minor units, by account ID.
-pub async fn totals(app: &Service) -> Result<BTreeMap<String, u64>, Problem> {
-    let external = app.with_db(|db| RECEIVABLES.all(db)).await?;
-    let cash = cash_debts::outstanding(app, None).await?;
-    let late = app.bank.ask(|bank| {
-        Vec::from_iter(
-            bank.debts().filter_map(|it| Some((it.debtor.to_string(), owed_by_payer(bank, it)?))),
-        )
-    });
-    let late = late.await?;
-    let steps = external.into_iter().filter_map(|it| it.step);
-    let all = steps
-        .map(|it| (CustomerId(it.account).to_string(), it.after.owed_minor))
-        .chain(cash.into_iter().map(|it| (it.account, it.owed_minor)))
-        .chain(late);
-    let mut totals = BTreeMap::<String, u64>::new();
-    for (account, owed_minor) in all {
-        let total = totals.entry(account).or_default();
-        *total = total.saturating_add(owed_minor);
-    }
-    Ok(totals)
+    let is_external = |it: &Debt| matches!(it.cause, Cause::Chargeback(_));
+    Ok(app.bank.ask(move |bank| bank.debts_of(account).any(is_external)).await?)
 }

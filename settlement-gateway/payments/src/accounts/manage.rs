@@ -25,6 +25,7 @@ use hundi_gateway_types::dto::integrations::ApiScope::{Manage, Read};
 use hundi_gateway_types::dto::staff::Role::{Reviewer, Support};
 use hundi_journal::account::{Account as LedgerAccount, CustomerId, Party};
 use hundi_journal::bank::Bank;
+use hundi_journal::debt::Cause;
 use hundi_journal::hold::EscrowId;
 use hundi_journal::input::Input;
 use hundi_ledger::id::AuthorId;
@@ -66,8 +67,7 @@ async fn open(call: Call, body: OpenAccount) -> Result<OpenedAccount, Problem> {
         None => created::name_account(db, customer, row, now).map(|()| true),
     });
     if !named.await? {
-        let detail = "this reference was used for another account: choose another reference";
-        return Err(Problem::conflict(detail));
+        return Err(hundi_gateway_service::idempotency::keyed::reference_used("another account"));
     }
     let (id, subject) = (customer.to_string(), Subject::Account(customer.to_string()));
     let created_at = app.with_db(move |db| created::find(db, &subject)).await?;
@@ -166,9 +166,7 @@ pub async fn show_account(
         add_life_cycle(db, std::slice::from_mut(&mut shown))?;
         Ok(shown)
     });
-    let mut shown = noted.await?;
-    shown.owes_minor += debts::owed_minor(app, customer).await?;
-    Ok(shown)
+    noted.await
 }
 
 /// Returns the IDs of a customer's devices.
@@ -193,7 +191,11 @@ pub fn render(bank: &Bank, customer: &CustomerId, row: &AccountRow) -> Account {
     let owed =
         [LedgerAccount::CustomerLoan(*customer), LedgerAccount::DoubleSpendReceivable(*customer)];
     let owed: i128 = owed.iter().map(|account| bank.books().balance(*account, currency)).sum();
-    let owes = u64::try_from(-owed).unwrap_or(0);
+    // The other causes are in the two balances, with drawn credit.
+    let is_apart =
+        |cause| !matches!(cause, Cause::Rebuild(..) | Cause::Payout(_) | Cause::Guarantee(..));
+    let owes =
+        u64::try_from(-owed).unwrap_or(0) + debts::owed_for(bank, *customer, is_apart).unwrap_or(0);
     Account {
         id: customer.to_string(),
         account: customer.to_string(),
@@ -213,6 +215,9 @@ pub fn render(bank: &Bank, customer: &CustomerId, row: &AccountRow) -> Account {
             .collect(),
         frozen: devices.iter().filter(|it| is_frozen(it)).map(AuthorId::to_string).collect(),
         owes_minor: owes,
+        guarantee_owed_minor: bank
+            .debt(Cause::Guarantee(*customer, currency))
+            .map_or(0, |it| it.owed.minor()),
         labels: BTreeMap::new(),
         closed: None,
         phone: None,

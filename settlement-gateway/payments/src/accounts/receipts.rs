@@ -1,41 +1,49 @@
 //! Cash receipts and corrections. A deposit or withdrawal with a wrong amount is corrected by
 //! posting the difference under the same paper slip number. Daily totals and tills count the
 //! corrected amount, not a second cash transaction.
+//!
+//! An account cannot be overdrawn, so a difference that it has to pay is a debt, which the journal
+//! collects.
 
-use super::cash_slips::{self, correction_reference, first_correction};
-use super::{cash_debts, manage};
+use super::{cash_slips, manage};
 use crate::accounts;
 use futures::FutureExt;
-use hundi_gateway_service::command::{Call, Command, change, find_page, read};
+use hundi_gateway_runtime::bank::handle::AskBankError;
+use hundi_gateway_service::command::{Call, Command, change, read};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::idempotency::keyed;
 use hundi_gateway_service::posting::instruction::Instruction;
 use hundi_gateway_service::posting::lookup::find_posted_in;
-use hundi_gateway_service::posting::post::CheckedInstruction;
 use hundi_gateway_service::rbac::{self, Principal};
+use hundi_gateway_service::safety::projection;
 use hundi_gateway_service::safety::recovery_records::{self, Fact};
 use hundi_gateway_service::{Service, amount, parse};
 use hundi_gateway_storage::db::cash_debts::{DEFERRED, DeferredCorrection};
 use hundi_gateway_storage::db::{Database, slips, tills};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::account_number::AccountNumber;
+use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::base::house::is_settlement;
 use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_gateway_types::dto::cash::{Cash, CashStatus, CorrectCash, Correction};
 use hundi_gateway_types::dto::change_requests::ApprovalReason;
+use hundi_gateway_types::dto::effects::{CASH, Effect, EffectKind, merged};
 use hundi_gateway_types::dto::integrations::ApiScope::{PayOut, Read, Refund, TakePayments};
 use hundi_gateway_types::dto::staff::Role::{Reviewer, Teller};
 use hundi_journal::account::CustomerId;
-use hundi_journal::input::{Operation, OperationKind};
+use hundi_journal::bank::HandleError;
+use hundi_journal::debt::{Cause, Receivable, correction_reference, first_correction};
+use hundi_journal::input::{Input, Operation, OperationKind};
+use hundi_journal::operation::OperateError;
 use hundi_journal::rebuild::is_advance;
+use hundi_ledger::money::Amount;
 use hundi_service::money::{parse_currency, show};
 use serde_json::Value;
+use std::collections::BTreeMap;
 
 pub fn commands() -> Vec<Command> {
     vec![
         read("/v1/cash/{id}", "Get a cash transaction and its corrections", show_one)
-            .scopes(&[Read]),
-        find_page("/v1/cash-debts", "List debts left by cash corrections", cash_debts::list)
             .scopes(&[Read]),
         change(
             Teller,
@@ -44,6 +52,7 @@ pub fn commands() -> Vec<Command> {
             correct,
         )
         .scopes(&[Refund, TakePayments, PayOut])
+        .with_preview(preview)
         .with_approval_policy(|app, principal, _, body| {
             approval_policy(app, principal, body).boxed()
         }),
@@ -51,29 +60,27 @@ pub fn commands() -> Vec<Command> {
 }
 
 /// A cash transaction, and how much of its corrections has been posted.
-pub(super) struct CashState {
-    pub(super) cash: Cash,
+struct CashState {
+    cash: Cash,
     account: CustomerId,
     original: Operation,
     /// Net amount posted to the ledger so far, in minor units. It differs from the corrected amount
     /// in `cash` while the customer still owes part of a correction.
-    pub(super) posted_minor: u64,
+    posted_minor: u64,
     /// Number of ledger postings made so far to correct this transaction.
-    pub(super) postings: usize,
-    /// ID of the staff request behind the latest correction recorded as a [debt](cash_debts).
-    pub(super) deferred_by: Option<[u8; 16]>,
+    postings: u32,
 }
 
 impl CashState {
     /// Returns the amount to which `request` corrected the transaction, if it did.
-    pub(super) fn amount_set_by(&self, request: [u8; 16]) -> Option<u64> {
+    fn amount_set_by(&self, request: [u8; 16]) -> Option<u64> {
         let (request, all) = (Some(CustomerId(request).to_string()), &self.cash.corrections);
         let next = all.get(all.iter().rposition(|it| it.deed == request)? + 1);
         Some(next.map_or(self.cash.amount_minor, |it| it.was_minor))
     }
 
     /// Builds the correcting posting that brings the transaction's net posted amount to `minor`.
-    pub(super) fn posting_to(&self, minor: u64) -> Result<Operation, Problem> {
+    fn posting_to(&self, minor: u64) -> Result<Operation, Problem> {
         Ok(Operation {
             kind: match self.cash.is_in == (minor > self.posted_minor) {
                 true => OperationKind::Fund(self.account),
@@ -81,11 +88,28 @@ impl CashState {
             },
             currency: self.original.currency,
             amount: amount(self.posted_minor.abs_diff(minor))?,
-            reference: correction_reference(
-                &self.original.reference,
-                correction_number(self.postings)?,
-            ),
+            reference: correction_reference(&self.original.reference, self.postings),
         })
+    }
+
+    /// Splits a correcting posting into a credit, which is posted at once, or a debt.
+    fn settle(
+        &self,
+        posting: Operation,
+        request: [u8; 16],
+    ) -> (Option<Operation>, Box<Receivable>) {
+        let is_credit = matches!(posting.kind, OperationKind::Fund(_)) && !posting.amount.is_zero();
+        let receivable = Receivable {
+            cause: Cause::CashCorrection(self.original.reference),
+            debtor: self.account,
+            currency: posting.currency,
+            owed: if is_credit { Amount::ZERO } else { posting.amount },
+            collected: Amount::ZERO,
+            next: self.postings + u32::from(is_credit),
+            credit: None,
+            context: request.to_vec(),
+        };
+        (is_credit.then_some(posting), receivable.into())
     }
 }
 
@@ -104,17 +128,14 @@ pub(crate) async fn find_all(
     Ok(load_all(app, references).await?.into_iter().map(|it| it.cash).collect())
 }
 
-pub(super) async fn load_all(
-    app: &Service,
-    references: Vec<[u8; 16]>,
-) -> Result<Vec<CashState>, Problem> {
+async fn load_all(app: &Service, references: Vec<[u8; 16]>) -> Result<Vec<CashState>, Problem> {
     if references.is_empty() {
         return Ok(Vec::new());
     }
     let (past, network) = app.bank.ask(|bank| (bank.past().clone(), bank.network().id())).await?;
     let found = app.with_journal(move |journal| {
         let with_corrections = |reference| {
-            let corrections = (0..=u8::MAX).map_while(|it| {
+            let corrections = (0..).map_while(|it| {
                 find_posted_in(&past, &network, correction_reference(&reference, it))
             });
             Some((find_posted_in(&past, &network, reference)?, corrections.collect::<Vec<_>>()))
@@ -163,8 +184,8 @@ fn render(
     deferred.retain(|it| it.of == first.reference);
     deferred.sort_by_key(|it| it.sequence);
     for it in &deferred {
-        // Once a correction has been recorded as a debt, later postings are instalments of that
-        // debt, not further corrections.
+        // Once a correction has been recorded, later postings are its instalments. Before journal
+        // format 14, one that the balance covered was only posted.
         let was_minor =
             corrections.get(usize::from(it.sequence)).map_or(amount_minor, |it| it.was_minor);
         corrections.truncate(it.sequence.into());
@@ -194,11 +215,11 @@ fn render(
             amount_minor.saturating_sub(posted_minor)
         },
     };
-    let (postings, deferred_by) = (later.len(), deferred.last().map(|it| it.request));
-    Ok(Some(CashState { cash, account, original: first, posted_minor, postings, deferred_by }))
+    let postings = u32::try_from(later.len()).unwrap_or(u32::MAX);
+    Ok(Some(CashState { cash, account, original: first, posted_minor, postings }))
 }
 
-pub(super) async fn load(app: &Service, reference: [u8; 16]) -> Result<CashState, Problem> {
+async fn load(app: &Service, reference: [u8; 16]) -> Result<CashState, Problem> {
     let none = || Problem::not_found("no cash transaction has this reference");
     load_all(app, vec![reference]).await?.pop().ok_or_else(none)
 }
@@ -264,25 +285,29 @@ async fn correct(call: Call, body: CorrectCash) -> Result<Cash, Problem> {
     let till = app.with_db(move |db| tills::find_by_cash(db, &of)).await?;
     let (is_given, minor) = (cash.is_in == (right > was), was.abs_diff(right));
     let is_raised = right > was.max(state.posted_minor);
-    let correction =
-        Instruction::correction(posting.clone(), is_raised, memo.clone(), cash.slip.clone());
-    let checked = correction.check(&app).await?;
+    let sequence = correction_number(cash.corrections.len())?;
+    let (at, corrected_minor) = (app.clock.now(), right);
+    let fact =
+        DeferredCorrection { account: customer.0, of, sequence, request, at, corrected_minor };
+    let fact = Fact::CashCorrected(fact).encode(fact.id(), app.clock.micros());
+    let (credit, receivable) = state.settle(posting.clone(), request);
+    let input = Input::Owe { receivable, cause: Some(fact.with_transfers(credit.as_slice())) };
+    let correction = Instruction::correction(posting, is_raised, memo, cash.slip.clone());
+    let checked = Instruction { input, ..correction }.check(&app).await?;
     if let Some(open) = till.clone().filter(|it| right > was && it.count.is_none() && !cash.is_in) {
         accounts::tills::check_sufficient_cash(&app, open, minor).await?;
     }
-    if state.deferred_by.is_none() && cash_debts::covered(&app, &posting).await? == minor {
-        post_correction(&app, checked, posting, request).await?;
-    } else {
-        let (sequence, at) = (correction_number(cash.corrections.len())?, app.clock.now());
-        let deferred = DeferredCorrection {
-            account: customer.0,
-            of,
-            sequence,
-            request,
-            at,
-            corrected_minor: right,
-        };
-        cash_debts::defer(&app, deferred, memo).await?;
+    if let Some(credit) = credit {
+        app.with_db(move |db| tills::record_correction(db, &credit, &request)).await?;
+    }
+    match checked.post(&app).await? {
+        Ok(_) | Err(AskBankError::Refused(HandleError::Operate(OperateError::Reference))) => {}
+        Err(error) => return Err(Problem::from(error).in_currency(row.currency)),
+    }
+    projection::catch_up(&app).await?;
+    if load(&app, of).await?.amount_set_by(request).is_none() {
+        let detail = "this transaction has just been corrected or paid off: check its amount again";
+        return Err(Problem::conflict(detail).with_code(ErrorCode::CorrectedMeanwhile));
     }
     let change_minor = if is_given { -minor.cast_signed() } else { minor.cast_signed() };
     if let Some(till) = till.filter(|it| tills::is_explained_by(it, change_minor)) {
@@ -297,14 +322,37 @@ async fn correct(call: Call, body: CorrectCash) -> Result<Cash, Problem> {
     Ok(load(&app, of).await?.cash)
 }
 
-/// Posts a cash correction that a staff member requested.
-pub(super) async fn post_correction(
-    app: &Service,
-    checked: CheckedInstruction,
-    posting: Operation,
-    request: [u8; 16],
-) -> Result<(), Problem> {
-    let currency = posting.currency;
-    app.with_db(move |db| tills::record_correction(db, &posting, &request)).await?;
-    checked.post(app).await?.map(drop).map_err(|error| Problem::from(error).in_currency(currency))
+async fn preview(Call { app, .. }: Call, body: CorrectCash) -> Result<Vec<Effect>, Problem> {
+    let CashState { cash, account, original, .. } = find_by_id(&app, &body.of).await?;
+    let (was, right) = (cash.amount_minor, body.corrected_minor);
+    let (currency, minor) = (original.currency, was.abs_diff(right));
+    Ok(merged([match cash.is_in == (right > was) {
+        true => EffectKind::Pay.of(CASH, account, currency, minor),
+        false => EffectKind::Collect.of(account, CASH, currency, minor),
+    }]))
+}
+
+/// Returns the inputs that hand the journal the corrections which it does not collect yet: those from
+/// before journal format 14.
+pub async fn unstated_debts(app: &Service) -> Result<Vec<Input>, Problem> {
+    let all = projection::with_db(app, |db| DEFERRED.all(db)).await?;
+    let mut latest = BTreeMap::from_iter(all.into_iter().map(|it| (it.of, it)));
+    let unstated = app.bank.ask(move |bank| {
+        let is_stated = |id| bank.past().record(&bank.network().id(), id).is_some();
+        latest.retain(|of, it| {
+            !is_stated(it.id()) && bank.debt(Cause::CashCorrection(*of)).is_none()
+        });
+        latest
+    });
+    let (unstated, mut inputs) = (unstated.await?, Vec::new());
+    for state in load_all(app, unstated.keys().copied().collect()).await? {
+        if state.posted_minor != state.cash.amount_minor {
+            let request = unstated[&state.original.reference].request;
+            inputs.push(match state.settle(state.posting_to(state.cash.amount_minor)?, request) {
+                (Some(credit), _) => Instruction::deferred(credit).input,
+                (None, receivable) => Input::Owe { receivable, cause: None },
+            });
+        }
+    }
+    Ok(inputs)
 }

@@ -9,6 +9,9 @@ use utoipa::ToSchema;
 pub struct Clearings {
     /// A summary of each batch.
     pub clearings: Vec<Clearing>,
+    /// The number of refused sales that travel with them, to be paid back by the payee's bank.
+    #[serde(default)]
+    pub refusals: usize,
 }
 
 /// A clearing batch: interbank payments signed by the debtor bank.

@@ -1,4 +1,4 @@
-//! Unpaid sales: offline payments that were late or spent twice, and that their payers still owe.
+//! Unpaid sales: offline payments that were late, spent twice or refused, and are still owed.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -6,11 +6,18 @@ use utoipa::ToSchema;
 /// The most payments that one request decides.
 pub const DECIDED_MAX: usize = 50;
 
-/// An offline payment that its payer still owes, to its payee or to the bank.
-#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+/// A whole offline payment that its payer still owes, or that its payee has refused and owes back.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
 pub struct PaymentDebt {
-    /// The ID of the payment's entry.
+    /// The payment's ID.
     pub id: String,
+    /// `unpaid_sale`, `payout` once the bank has paid all of it, or `refused_sale`. For a refused sale,
+    /// the account and name are those of the payee who owes it back, and the payee is its payer.
+    #[serde(default)]
+    pub cause: String,
+    /// The decisions that can succeed now: `charge`, `pay`, `deny` and `write-off`.
+    #[serde(default)]
+    pub actions: Vec<String>,
     /// `collecting` as money arrives, `held` for staff, or `rejected` before journal format 8.
     pub status: String,
     /// Why it is held: `overdue`, `blocked`, `double_spend`, `delegate`, `unknown_payee`,
@@ -18,9 +25,9 @@ pub struct PaymentDebt {
     pub hold_reason: Option<String>,
     /// If this is a refund, the ID of the payment that it refunds.
     pub refund_of: Option<String>,
-    /// The payer's account.
+    /// The debtor's account, or its device if that is at another bank.
     pub account: String,
-    /// The payer's name.
+    /// The debtor's name.
     pub name: Option<String>,
     /// The device that was paid, if the bank could decrypt the payment.
     pub payee: Option<String>,
@@ -64,14 +71,18 @@ pub struct PaymentDebts {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct DecideDebts {
-    /// The IDs of 1 to 50 payments.
+    /// The IDs of 1 to 50 payments. That of any part stands for the whole payment.
     pub(crate) entries: Vec<String>,
 }
 
-/// An account's totals of unpaid offline payments.
+/// An account's totals of debts.
 #[derive(Debug, Serialize, ToSchema)]
-pub struct LateTotals {
-    /// The total that the account still owes for late or double-spent offline payments, in minor units. Absent if nothing.
+#[schema(as = LateTotals)]
+pub struct DebtTotals {
+    /// All that the account owes, whatever the cause, in minor units. Absent if nothing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub owed_minor: Option<u64>,
+    /// The part of `owed_minor` that is for late, double-spent or refused offline payments. Absent if nothing.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub late_owed_minor: Option<u64>,
     /// The total that others still owe it for such payments, in minor units. Absent if nothing.

@@ -6,6 +6,7 @@ use crate::dto::clearings::{
     Clearing as ClearingResponse, Clearings, ClearingsPreview, Due, ImportClearings, OtherBank,
     OtherBanks,
 };
+use crate::offline::refusals::{self, REFUSAL_TAG};
 use crate::offline::remittances::{self, ADVICE_TAG, Received};
 use crate::offline::uploads::PendingUploads;
 use hundi_gateway_runtime::config::rails::CLEARING;
@@ -136,11 +137,12 @@ async fn issue(
         }
     }
     let clearings = load_issued(&app, to, filter).await?;
-    Ok(render_all(&app, &clearings))
+    let refusals = app.bank.ask(move |bank| refusals::awaited(bank, to).len()).await?;
+    Ok(Clearings { refusals, ..render_all(&app, &clearings) })
 }
 
 /// Exports the signed payment batches (clearings) for another bank as a file, with their remittance
-/// advice and the certificates needed to verify them.
+/// advice, the certificates needed to verify them, and the refusals of earlier sales.
 async fn export(
     Call { app, at: bank, .. }: Call,
     filter: ClearingFilter,
@@ -157,7 +159,8 @@ async fn export(
         records.into_iter().map(move |record| [&[tag], &record[..]].concat())
     };
     let items = tagged(CERTIFICATE_TAG, certificates).chain(tagged(CLEARING_TAG, clearings));
-    let items = Vec::from_iter(items.chain(tagged(ADVICE_TAG, advice)));
+    let refusals = tagged(REFUSAL_TAG, refusals::encode(&app, to).await?);
+    let items = Vec::from_iter(items.chain(tagged(ADVICE_TAG, advice)).chain(refusals));
     container::encode(items.iter().map(Vec::as_slice)).map_err(Problem::conflict)
 }
 
@@ -235,7 +238,7 @@ fn decode_file(file: &[u8]) -> Result<ClearingFile, Problem> {
     }
     let is_clearing = |item: &Vec<u8>| item.first() == Some(&CLEARING_TAG);
     let (clearings, others): (Vec<_>, Vec<_>) = contents.items.into_iter().partition(is_clearing);
-    if clearings.is_empty() {
+    if clearings.is_empty() && !others.iter().any(|it| it.first() == Some(&REFUSAL_TAG)) {
         return Err(Problem::input(
             "the file contains no clearings: use a file written by `clearing give`",
         ));
@@ -250,8 +253,11 @@ async fn import_file(app: &Service, file: &[u8]) -> Result<Clearings, Problem> {
     let contents = decode_file(file)?;
     let advice = contents.others.iter().filter_map(|it| it.strip_prefix(&[ADVICE_TAG]));
     let advice = Vec::from_iter(advice.map(<[u8]>::to_vec));
+    let refused = contents.others.iter().filter_map(|it| it.strip_prefix(&[REFUSAL_TAG]));
+    let refusals = refused.clone().count();
+    refusals::import(app, refused).await?;
     let received = Received::verify(app, &advice, certificates(app, contents.others).await?);
-    let mut response = render_all(app, &contents.clearings);
+    let mut response = Clearings { refusals, ..render_all(app, &contents.clearings) };
     for (at, record) in contents.clearings.into_iter().enumerate() {
         // Submit one payment batch at a time, so that other requests can run in between. Each batch
         // blocks them while its payments are looked up in the journal.
@@ -284,7 +290,7 @@ fn certificate(network: &NetworkId, item: &[u8]) -> Option<Vec<u8>> {
 
 fn render_all(app: &Service, records: &[Vec<u8>]) -> Clearings {
     let clearings = records.iter().filter_map(|it| Signed::decode(&app.network, it).ok());
-    Clearings { clearings: clearings.map(|it| render(&it)).collect() }
+    Clearings { clearings: clearings.map(|it| render(&it)).collect(), refusals: 0 }
 }
 
 fn render(clearing: &Signed<Clearing>) -> ClearingResponse {

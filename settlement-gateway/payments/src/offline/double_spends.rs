@@ -3,10 +3,11 @@
 //! A case opens when a device is proven to have spent the same offline funds twice. Payees can
 //! submit its payments until the claim deadline.
 
+use super::late_payments::owed::party_id;
 use super::settlement_status::party_name;
 use data_encoding::HEXLOWER;
-use hundi_gateway_runtime::bank::handle::AskBankError;
 use hundi_gateway_service::command::{Call, Command, change, find, read};
+use hundi_gateway_service::effects::{self, Plan};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::paging::{Page, cut_or_not_found};
 use hundi_gateway_service::{Service, parse, parse_author};
@@ -17,13 +18,16 @@ use hundi_gateway_types::base::format;
 use hundi_gateway_types::dto::cases::{
     Case, CaseDetails, CaseExplanations, CaseStatus, Cases, CloseCase, Evidence, Payee,
 };
+use hundi_gateway_types::dto::effects::{BANK, Effect, EffectKind, merged};
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::staff::Role::Reviewer;
-use hundi_journal::bank::{Bank, HandleError};
-use hundi_journal::input::Input;
+use hundi_journal::bank::Bank;
+use hundi_journal::cover::{Action, ActionError};
+use hundi_journal::debt::Cause;
 use hundi_journal::loss::CloseCaseError;
+use hundi_journal::sale::Sale;
 use hundi_journal::state::{Case as CaseState, EntryState, EntryStatus};
-use hundi_ledger::id::{AuthorId, Hash, Serial};
+use hundi_ledger::id::{AuthorId, Hash, PublicKey, Serial};
 use hundi_ledger::record::entry::{Class, SignedHeader};
 use hundi_ledger::record::proof::Proof;
 use hundi_node_runtime::api::pagination::Pagination;
@@ -36,7 +40,8 @@ pub fn commands() -> Vec<Command> {
             .scopes(&[Read]),
         read("/v1/cases/{id}", "Get a double-spend case with its payees", show).scopes(&[Read]),
         change(Reviewer, "/v1/cases/{id}/close", "Close a case, and charge the payer", close)
-            .requires_approval(),
+            .requires_approval()
+            .with_preview(preview),
     ]
 }
 
@@ -111,30 +116,64 @@ pub(super) fn name_of(
     Ok(row.flatten().map(|row| row.name))
 }
 
-async fn close(Call { app, at: id, .. }: Call, body: CloseCase) -> Result<CaseDetails, Problem> {
-    let author = parse_author(&app, &id)?;
+async fn close(call: Call, body: CloseCase) -> Result<CaseDetails, Problem> {
+    effects::act(&call, planner(&call, &body)?).await?;
+    show(call).await
+}
+
+async fn preview(call: Call, body: CloseCase) -> Result<Vec<Effect>, Problem> {
+    Ok(call.app.bank.ask(planner(&call, &body)?).await??.effects)
+}
+
+fn planner(
+    Call { app, at, .. }: &Call,
+    body: &CloseCase,
+) -> Result<impl FnOnce(&Bank) -> Result<Plan, Problem> + use<>, Problem> {
+    let (key, clock) = (parse_author(app, at)?.key, app.clock.now());
     let denied = body.denied.iter().map(|entry| parse::<Hash>(entry, "entry"));
     let denied = denied.collect::<Result<Vec<_>, _>>()?;
-    let closed = app.bank.handle(vec![Input::CloseCase { author: author.key, denied }]).await;
-    if let Err(AskBankError::Refused(HandleError::CloseCase(CloseCaseError::TooEarly(until)))) =
-        closed
-    {
-        let clock = app.clock.now();
-        let state = app.bank.ask(move |bank| {
-            let account = bank.authors().get(&author.key).map(|it| it.customer);
-            let owes = account.is_some_and(|it| bank.debts_of(it).next().is_some());
-            (bank.bank_time(clock), owes)
-        });
-        let (bank_time, owes) = state.await?;
-        let sooner = if owes {
-            ". The payer's money does not cover all sales; `debts pay` pays a shop now"
-        } else {
-            ""
-        };
-        return Err(Problem::conflict(too_early_message(until, bank_time, clock) + sooner));
+    Ok(move |bank: &Bank| plan_closing(bank, key, &denied, clock))
+}
+
+/// Plans the end of a review. An ID in `named` denies all open parts of its sale.
+fn plan_closing(bank: &Bank, key: PublicKey, named: &[Hash], clock: u64) -> Result<Plan, Problem> {
+    let (open, mut denied) = (bank.entries_for_review(&key), Vec::new());
+    for id in named {
+        let parts =
+            bank.sale(id).into_iter().flat_map(|it| it.parts().to_vec()).map(|it| it.claim.id);
+        let parts =
+            Vec::from_iter(parts.filter(|it| open.contains(it) && bank.payout(it).is_none()));
+        if parts.is_empty() {
+            return Err(ActionError::Handle(CloseCaseError::NotProvisional(*id).into()).into());
+        }
+        denied.extend(parts);
     }
-    closed?;
-    show_case(&app, author).await
+    let payer = bank.authors().get(&key);
+    let is_open = !open.is_empty() || bank.cases().get(&key).is_some_and(|it| it.closed.is_none());
+    if let Some(until) =
+        bank.claims_until(&key).filter(|_| is_open && !bank.is_case_covered(&key, &denied))
+    {
+        let owes = payer.is_some_and(|it| bank.unpaid_entries_of(it.customer).next().is_some());
+        let sooner = ". The payer's money does not cover all sales; `debts pay` pays a shop now";
+        let why = too_early_message(until, bank.bank_time(clock), clock);
+        return Err(Problem::conflict(if owes { why + sooner } else { why }));
+    }
+    let effect = |id: &Hash| {
+        let (payer, entry, sale) = (payer?, bank.entry(id), bank.sale(id));
+        let (kind, to, amount) = match bank.debt(Cause::Payout(*id)) {
+            Some(payout) => (EffectKind::Collect, BANK.to_owned(), payout.unpaid()),
+            None => {
+                let is_denied = denied.contains(id) || bank.accepted_both(&key, id);
+                let (entry, kind) =
+                    (entry?, if is_denied { EffectKind::Cancel } else { EffectKind::Collect });
+                (kind, party_id(bank.party(&entry.opened?.payee())), entry.sum())
+            }
+        };
+        let payment_id = Some(sale.map_or(*id, |it| it.id()).to_string());
+        Some(Effect { payment_id, ..kind.of(payer.customer, to, payer.currency, amount.minor()) })
+    };
+    let effects = merged(open.iter().filter_map(effect));
+    Ok(Plan { actions: vec![Action::CloseCase(key, denied)], effects })
 }
 
 /// Explains why a double-spend case cannot be closed yet: payees may submit payments until `until`.
@@ -184,9 +223,10 @@ fn render(bank: &Bank, author: &AuthorId) -> Option<CaseDetails> {
             matches!(entry.standing, EntryStatus::Contested | EntryStatus::Provisional { .. });
         is_open || case.lowest.contains_key(&entry.claim.serial)
     });
+    let mut sales = bank.sales([author.key]);
     Some(CaseDetails {
         case: summary(bank, author, case),
-        payees: under.map(|(id, entry)| render_payee(bank, id, entry)).collect(),
+        payees: under.map(|(id, entry)| render_payee(bank, &sales.of(entry), id, entry)).collect(),
         proof: device.proof.as_deref().map(|proof| HEXLOWER.encode(proof)),
         evidence: device.proof.as_deref().map_or_else(Vec::new, |proof| evidence(bank, proof)),
         tell: Some(support_script(case)),
@@ -238,7 +278,7 @@ fn support_script(case: &CaseState) -> CaseExplanations {
 
 /// Reports how much the payee of a double-spending device's payment has received, and whether that
 /// payout is still provisional.
-fn render_payee(bank: &Bank, id: &Hash, entry: &EntryState) -> Payee {
+fn render_payee(bank: &Bank, sale: &Sale, id: &Hash, entry: &EntryState) -> Payee {
     let header = &entry.header.header;
     let payee = entry.opened.map(|opened| opened.payee());
     let account = payee
@@ -248,10 +288,12 @@ fn render_payee(bank: &Bank, id: &Hash, entry: &EntryState) -> Payee {
         EntryStatus::Provisional { party, from_reserve, from_guarantee } => {
             (from_reserve.minor() + from_guarantee.minor(), true, Some(party_name(party)))
         }
-        _ => (bank.debt(id).map_or(entry.paid, |it| it.paid).minor(), false, None),
+        _ => (bank.unpaid_entry(id).map_or(entry.paid, |it| it.paid).minor(), false, None),
     };
     Payee {
         entry: id.to_string(),
+        payment_id: sale.id().to_string(),
+        total_minor: sale.total().minor(),
         sequence: header.sequence(),
         serial: header.serial.0,
         payee: payee.map(|payee| payee.to_string()),

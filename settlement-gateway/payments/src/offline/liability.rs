@@ -3,9 +3,11 @@
 
 use crate::dto::covers::{CaseLiability, LimitBlock};
 use hundi_gateway_service::command::{Call, Command, act, read};
+use hundi_gateway_service::effects::{self, Plan};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::{Service, account_ref, parse_author};
 use hundi_gateway_storage::db::{customer_details, if_migrated};
+use hundi_gateway_types::dto::effects::{BANK, Effect, EffectKind, merged};
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::staff::Role::Reviewer;
 use hundi_journal::account::CustomerId;
@@ -13,6 +15,7 @@ use hundi_journal::bank::Bank;
 use hundi_journal::cover::Action;
 use hundi_journal::debt::HoldReason;
 use hundi_ledger::id::{AuthorId, PublicKey};
+use serde::de::IgnoredAny;
 
 pub fn commands() -> Vec<Command> {
     let finds = |path, summary, action: fn(PublicKey) -> Action| {
@@ -22,7 +25,8 @@ pub fn commands() -> Vec<Command> {
         read("/v1/cases/{id}/liability", "Get what a double spender owes", show).scopes(&[Read]),
         read("/v1/accounts/{id}/limit-block", "Get the case that blocks new limits", block)
             .scopes(&[Read]),
-        finds("/v1/cases/{id}/robbed", "Find that the customer was robbed", Action::FindRobbed),
+        finds("/v1/cases/{id}/robbed", "Find that the customer was robbed", Action::FindRobbed)
+            .with_preview(preview_robbed),
         finds(
             "/v1/cases/{id}/unblock",
             "Allow the customer offline limits again",
@@ -33,8 +37,32 @@ pub fn commands() -> Vec<Command> {
 
 async fn record(call: Call, action: fn(PublicKey) -> Action) -> Result<CaseLiability, Problem> {
     let key = parse_author(&call.app, &call.at)?.key;
-    call.app.bank.act(move |_| vec![action(key)]).await??;
+    let plan = move |bank: &Bank| {
+        let effects =
+            if action(key) == Action::FindRobbed(key) { robbed(bank, key) } else { Vec::new() };
+        Ok(Plan { actions: vec![action(key)], effects })
+    };
+    effects::act(&call, plan).await?;
     show(call).await
+}
+
+async fn preview_robbed(Call { app, at, .. }: Call, _: IgnoredAny) -> Result<Vec<Effect>, Problem> {
+    let key = parse_author(&app, &at)?.key;
+    Ok(app.bank.ask(move |bank| robbed(bank, key)).await?)
+}
+
+/// The effects of finding that a device's owner was robbed.
+fn robbed(bank: &Bank, key: PublicKey) -> Vec<Effect> {
+    let Some(device) = bank.authors().get(&key).filter(|_| !bank.is_robbed(&key)) else {
+        return Vec::new();
+    };
+    let (owner, currency) = (device.customer, device.currency);
+    let owed =
+        bank.payouts_of(owner).filter(|it| it.payer == key).map(|it| it.outstanding().minor());
+    merged([
+        EffectKind::Pay.of(BANK, owner, currency, bank.charged_for(key).minor()),
+        EffectKind::Cancel.of(owner, BANK, currency, owed.sum()),
+    ])
 }
 
 async fn show(Call { app, at, .. }: Call) -> Result<CaseLiability, Problem> {
@@ -49,7 +77,7 @@ fn render(bank: &Bank, key: PublicKey) -> Option<CaseLiability> {
     let account = bank.cases().get(&key).and(bank.authors().get(&key))?.customer;
     let is_signed =
         |id| bank.open_entries().get(id).is_some_and(|it| it.header.header.author.key == key);
-    let debts = Vec::from_iter(bank.debts_of(account).filter(|it| is_signed(&it.entry)));
+    let debts = Vec::from_iter(bank.unpaid_entries_of(account).filter(|it| is_signed(&it.entry)));
     let payouts = Vec::from_iter(bank.payouts_of(account).filter(|it| it.payer == key));
     let owed = debts.iter().map(|it| (it.held, it.outstanding()));
     let owed = owed.chain(payouts.iter().map(|it| (it.held, it.outstanding())));

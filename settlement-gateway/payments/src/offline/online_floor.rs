@@ -3,7 +3,6 @@
 
 use super::recalls;
 use super::supervised::EXPIRY_MARGIN_SECONDS;
-use crate::accounts::debts;
 use crate::accounts::trial_balance::available_balance;
 use crate::policy::offline_funds::unspent;
 use hundi_gateway_runtime::bank::handle::AskBankError;
@@ -41,13 +40,15 @@ pub struct OnlineFloor {
 impl OnlineFloor {
     pub async fn load(app: &Service, key: PublicKey) -> Result<Self, Problem> {
         let read = app.bank.ask(move |bank| {
-            bank.authors().get(&key).map(|it| (it.customer, online_balance(bank, it)))
+            bank.authors().get(&key).map(|it| {
+                (it.customer, online_balance(bank, it), bank.owed_by(it.customer, it.currency))
+            })
         });
-        let Some((account, online)) = read.await? else { return Ok(Self::default()) };
+        let Some((account, online, owed)) = read.await? else { return Ok(Self::default()) };
         projection::catch_up(app).await?;
         let recalled = recalls::kept_online(app, account, key).await?;
         let sales = app.with_db_at(move |db, now| refundable(db, account, now, online)).await?;
-        let minor = recalled.max(sales).saturating_add(debts::owed_minor(app, account).await?);
+        let minor = recalled.max(sales).saturating_add(owed);
         Ok(Self { minor, spare_minor: online.saturating_sub(minor) })
     }
 

@@ -4,7 +4,7 @@
 
 use crate::view::Source;
 use crate::view::cleared::{Cleared, itemised_id, remittance_id};
-use crate::view::offline::{self, Entries};
+use crate::view::offline::Entries;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::safety::projection;
@@ -21,7 +21,7 @@ use hundi_ledger::limits::PAYMENT_PARTS_MAX;
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::certificate::{Certificate, ROLE_SETTLE};
 use hundi_ledger::record::checkpoint::Outcome;
-use hundi_ledger::record::clearing::{CLEARING_TAG, Clearing};
+use hundi_ledger::record::clearing::{CLEARING_TAG, ClearedPayment, Clearing};
 use hundi_ledger::record::{self, BankRecord, Record, Signed, VERSION};
 use hundi_ledger::sign::Verifier;
 use hundi_ledger::trust::Trust;
@@ -73,18 +73,30 @@ pub async fn sign(app: &Service, clearings: &[Vec<u8>]) -> Result<Vec<Vec<u8>>, 
     }
     let (past, network) = (app.bank.ask(|bank| bank.past().clone()).await?, app.network);
     let read = app.with_journal(move |journal| {
-        let found = cleared.iter().filter_map(|it| past.entry(&network, &it.payment.entry));
-        let found = Vec::from_iter(found.map(|it| Source::Entry(it.into())));
-        journal.sound().map(|()| found)
+        let (mut sources, mut returns) = (Vec::new(), Vec::new());
+        for ClearedPayment { entry, amount, .. } in cleared.iter().map(|it| it.payment) {
+            match past.entry(&network, &entry) {
+                Some(found) => sources.push(Source::Entry(found.into())),
+                // The return of a refused sale is described as its refund.
+                None => {
+                    returns.extend(past.cleared_refusal(&network, &entry).map(|debt| Remittance {
+                        entry: entry.0,
+                        refund_of: debt.cause.entry().map(|it| it.0),
+                        parts: vec![(entry.0, amount.minor())],
+                    }))
+                }
+            }
+        }
+        journal.sound().map(|()| (sources, returns))
     });
-    let sources = read.await?;
+    let (sources, returns) = read.await?;
     let mut entries = Entries::load(app, &sources).await?;
     let described = app.with_journal(move |journal| {
         let lines = sources.iter().filter_map(|source| match source {
             Source::Entry(entry) => describe(&mut entries, entry),
             _ => None,
         });
-        let lines = Vec::from_iter(lines);
+        let lines = Vec::from_iter(lines.chain(returns));
         journal.sound().map(|()| lines)
     });
     let lines = described.await?;
@@ -108,10 +120,13 @@ fn describe(entries: &mut Entries, entry: &EntryState) -> Option<Remittance> {
     let may_settle = |it: &&EntryState| {
         it.standing.outcome().is_none_or(|it| matches!(it, Outcome::Settled | Outcome::Contested))
     };
-    let parts = entries.parts(entry);
-    let parts =
-        parts.iter().filter(may_settle).map(|it| (it.claim.id.0, offline::amount_minor(it)));
-    let (parts, refund_of) = (Vec::from_iter(parts), offline::original(entry).map(|it| it.0));
+    let sale = entries.sales.of(entry);
+    let parts = sale.parts().iter().filter(may_settle).map(|it| (it.claim.id.0, it.sum().minor()));
+    // A second part reveals the first, which may be cleared later.
+    let unseen =
+        (sale.id() != sale.first().claim.id).then(|| (sale.id().0, sale.missing().minor()));
+    let parts = unseen.into_iter().chain(parts);
+    let (parts, refund_of) = (Vec::from_iter(parts), entry.refund_of().map(|it| it.0));
     (refund_of.is_some() || parts.len() > 1).then_some(Remittance {
         entry: entry.claim.id.0,
         refund_of,

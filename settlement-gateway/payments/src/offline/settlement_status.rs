@@ -1,7 +1,7 @@
 //! Settlement status of signed offline payments (entries): the result of submitting one, and lookup
 //! by ID.
 
-use crate::view::offline;
+use crate::view::offline::standing_name;
 use data_encoding::HEXLOWER;
 use hundi_api::payment::PaymentStatus;
 use hundi_gateway_service::command::{Call, Command, read};
@@ -14,7 +14,7 @@ use hundi_journal::account::Party;
 use hundi_journal::bank::Bank;
 use hundi_journal::output::{RetryReason, Verdict};
 use hundi_journal::refunds::Refunds;
-use hundi_journal::state::{EntryContent, EntryState, EntryStatus};
+use hundi_journal::state::{EntryContent, EntryState};
 use hundi_journal::verdict::refusal;
 use hundi_ledger::id::Hash;
 use std::sync::Arc;
@@ -62,7 +62,7 @@ async fn show(Call { app, at: id, .. }: Call) -> Result<Entry, Problem> {
         });
         // Report the payee's reason for refusing the payment as the enum variant's name, which the
         // UI uses as a translation key.
-        shown.verdict = reason.await?.map(|reason| format!("{reason:?}"));
+        shown.verdict = reason.await?.map(|(reason, _)| format!("{reason:?}"));
     }
     Ok(shown)
 }
@@ -81,7 +81,7 @@ fn render(id: &Hash, entry: &EntryState) -> Entry {
         sequence: header.sequence(),
         serial: header.serial.0,
         amount_minor: header.amount.minor(),
-        sum_minor: offline::amount_minor(entry),
+        sum_minor: entry.sum().minor(),
         created_at: u64::from(header.time),
         status: match standing {
             "settled" => PaymentStatus::Succeeded,
@@ -96,16 +96,6 @@ fn render(id: &Hash, entry: &EntryState) -> Entry {
         refused: entry.refused,
         verdict: None,
         refunded_minor: (entry.refunds != Refunds::None).then(|| entry.refunds.total().minor()),
-    }
-}
-
-pub(crate) fn standing_name(standing: &EntryStatus) -> &'static str {
-    match standing {
-        EntryStatus::HeaderOnly => "header_only",
-        EntryStatus::Unopened | EntryStatus::Waiting { .. } => "submitted",
-        EntryStatus::Contested => "contested",
-        EntryStatus::Provisional { .. } => "provisional",
-        EntryStatus::Decided(outcome) => format::outcome(*outcome),
     }
 }
 

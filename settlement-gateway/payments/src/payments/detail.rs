@@ -1,10 +1,10 @@
 //! Reads any payment or refund by its ID, online or offline, as one type.
 
 use super::pay;
-use crate::offline::settlement_status::standing_name;
 use crate::policy::via;
 use crate::view::cleared::Cleared;
 use crate::view::names::{self, Party, Reader};
+use crate::view::offline::standing_name;
 use crate::view::{self, Source, Transfer, View, offline};
 use hundi_api::customer::{Payment, PaymentReviewState};
 use hundi_api::payment::{self as model, Leg, Method, PaymentStatus, StatusReason};
@@ -21,6 +21,7 @@ use hundi_gateway_types::dto::bookings::StepLine;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::mandates::Via;
 use hundi_journal::account::CustomerId;
+use hundi_journal::debt::{Cause, Decision, return_id};
 use hundi_journal::hold::EscrowId;
 use hundi_journal::input::is_part;
 use hundi_journal::state::EntryStatus;
@@ -189,7 +190,7 @@ async fn offline(
     id: Hash,
 ) -> Result<PaymentDetail, Problem> {
     let found = app.bank.ask(move |bank| {
-        let entry = bank.entry(&id).filter(|it| offline::is_payment(&it.header.header))?;
+        let entry = bank.sales([]).find(&id).filter(|it| offline::is_payment(&it.header.header))?;
         let owner = |it: AuthorId| bank.authors().get(&it.key).filter(|_| it.bank == bank.number());
         let payer = owner(entry.header.header.author)?;
         let payee = entry.opened.and_then(|it| owner(it.payee())).map(|it| it.customer);
@@ -201,7 +202,8 @@ async fn offline(
     let [from, to] = [Some(payer), payee].map(|it| it.filter(|it| may_read(reader, it)));
     let own = to.or(from).ok_or_else(lookup::no_payment)?;
     let (header, device) = (&entry.header.header, entry.opened.map(|it| it.payee()));
-    let event = entry.durable;
+    // Only a later part of the payment may have arrived.
+    let (id, event) = (entry.claim.id, entry.durable);
     let received_at = app.with_journal(move |journal| Ok(journal.event(event)?.map(|it| it.at)));
     let line = Payment {
         id: id.to_string(),
@@ -210,7 +212,7 @@ async fn offline(
         to: to.map(|it| it.to_string()).or(device.map(|it| it.to_string())).unwrap_or_default(),
         to_name: name(app, device.map(|it| (own, it))).await?,
         currency: currency.code(),
-        amount_minor: offline::amount_minor(&entry),
+        amount_minor: entry.sum().minor(),
         returned_minor: returned_minor(app, id).await?,
         memo: None,
         refund: None,
@@ -301,17 +303,22 @@ async fn returned_minor(app: &Service, entry: Hash) -> Result<u64, Problem> {
 /// Lists the IDs and amounts of an entry's refunds that have not failed, oldest first: those signed at
 /// this bank, those cleared by another, and those of its order.
 pub(super) async fn refunds_of(app: &Service, id: Hash) -> Result<Vec<(String, u64)>, Problem> {
-    let (past, network) = (app.bank.ask(|bank| bank.past().clone()).await?, app.network);
+    let read = app.bank.ask(move |bank| {
+        let is_denied = bank.refusal_decision(&id) == Some(Decision::Deny);
+        (bank.past().clone(), is_denied || bank.debt(Cause::RefusedSale(id)).is_some())
+    });
+    let ((past, is_unreturned), network) = (read.await?, app.network);
     let signed = app.with_journal(move |journal| {
         let mut all = Vec::new();
         if let Some(entry) = past.entry(&network, &id) {
             all.extend(entry.refunds.standing().map(|(id, sum)| (id.to_string(), sum.minor())));
         } else if let Some((cleared, taken)) = Cleared::find(&past, &network, &id) {
+            let returned = return_id(&id);
+            let refused = past.cleared_refusal(&network, &returned).filter(|_| !is_unreturned);
+            all.extend(refused.map(|it| (returned.to_string(), it.owed.minor())));
             let mut refunds = cleared.refunds(&past, &network, taken.number);
             refunds.retain(|it| it.standing == EntryStatus::Decided(Outcome::Settled));
-            all.extend(
-                refunds.iter().map(|it| (it.claim.id.to_string(), offline::amount_minor(it))),
-            );
+            all.extend(refunds.iter().map(|it| (it.claim.id.to_string(), it.sum().minor())));
         }
         journal.sound().map(|()| all)
     });

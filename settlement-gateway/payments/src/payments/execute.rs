@@ -71,7 +71,7 @@ pub async fn check_and_post<'a>(
     }
     let mut checked = Instruction::payment(me, paid).check(app).await?;
     let Some(permit) = enforce::admit(app, me, paid).await? else { return Ok(None) };
-    checked.0.records = permit.records();
+    checked.0.records.extend(permit.records());
     let posted = screen_and_post(app, me, paid, checked, screening).await;
     if !posted.as_ref().is_err_and(Problem::is_server_error) {
         permit.finish(app, posted.is_ok()).await?;
@@ -117,6 +117,11 @@ async fn screen_and_post<'a>(
         AskBankError::Refused(HandleError::Operate(OperateError::Itself)) => {
             let detail = "an account cannot pay itself: choose another payee";
             Problem::input(detail).with_code(ErrorCode::SameAccount)
+        }
+        AskBankError::Refused(HandleError::Operate(OperateError::Reference))
+            if matches!(paid.target, Target::Account(_)) =>
+        {
+            keyed::used("a payment of a single-use code or alias")
         }
         AskBankError::Refused(HandleError::Hold(HoldError::Exists)) => keyed::used("a shared bill"),
         error => posting_error(error, currency),

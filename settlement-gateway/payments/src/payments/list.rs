@@ -6,11 +6,12 @@ mod history;
 use super::payment_codes;
 use crate::accounts::manage::find;
 use crate::dto::payments::{Payment, Payments};
-use crate::offline::settlement_status::standing_name;
 use crate::policy::via;
 use crate::view::names::{self, Counterparty, Reader};
+use crate::view::offline::standing_name;
 use crate::view::{self, Source, Transfer, View, cleared};
 use history::Item;
+use hundi_api::payment::{Method, PaymentStatus};
 use hundi_gateway_service::Service;
 use hundi_gateway_service::command::{Call, Command, find as search};
 use hundi_gateway_service::error::Problem;
@@ -47,8 +48,11 @@ pub fn line_id(row: &Payment) -> String {
 #[derive(Default, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 pub struct PaymentFilter {
-    /// Only payments of exactly this amount, in minor units.
+    /// Only payments of exactly this amount, in minor units: in total, or in one part.
     amount_minor: Option<u64>,
+    /// Lists an offline payment in several parts as one row, with its total. Pages can then be short.
+    #[serde(default)]
+    whole: bool,
     /// Only payments that reached the bank at or after this time, in Unix seconds.
     from: Option<u64>,
     /// Only payments that reached the bank at or before this time, in Unix seconds.
@@ -160,6 +164,7 @@ async fn load_page(
         let detail = format!("the page size must be from 1 to {STATEMENT_LINES_MAX} payments");
         return Err(Problem::input(detail));
     }
+    let is_whole = wanted.whole;
     let (items, next) = history::read(app, (account, currency), wanted, limit).await?;
     let sources = Vec::from_iter(items.iter().map(|it| it.source.clone()));
     let views = view::load_all(app, &sources).await?;
@@ -173,7 +178,15 @@ async fn load_page(
     {
         let (memo, by_bank) = notes;
         let memo = view.step.as_ref().map(|it| lookup::step_memo(app, it)).or(memo);
-        payments.push(Payment { memo, by_bank, via, ..render(&item, view, other) });
+        let (is_first, standing) = (view.is_first, view.standing);
+        let mut row = Payment { memo, by_bank, via, ..render(&item, view, other) };
+        if is_whole && row.whole.method == Method::Offline {
+            (row.amount_minor, row.status) = (row.whole.total_minor, row.whole.payment_status);
+            let cleared =
+                if row.status == PaymentStatus::Pending { "submitted" } else { "settled" };
+            standing.unwrap_or(cleared).clone_into(&mut row.standing);
+        }
+        payments.extend((is_first || !is_whole).then_some(row));
     }
     Ok(Payments { account: account.to_string(), currency: currency.code(), payments, next })
 }

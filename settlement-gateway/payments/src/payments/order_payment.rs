@@ -176,6 +176,7 @@ async fn draft(
         ..HoldTerms::new(key.0, convert::ORDER, *from, (amount, row.currency), now)
     };
     Ok(Transfer {
+        key: None,
         id: PaymentId(key.0),
         from: *from,
         target: Target::Order(

@@ -16,8 +16,8 @@ use hundi_gateway_service::current_customer::AccessLevel::Authenticated;
 use hundi_gateway_service::current_customer::{Call, Command, Customer};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::idempotency::keyed;
-use hundi_gateway_service::posting::lookup;
 use hundi_gateway_service::posting::transfer::{ScreeningOptions, Target, Transfer};
+use hundi_gateway_service::posting::{lookup, references};
 use hundi_gateway_service::{Service, parse};
 use hundi_gateway_storage::db::{mandates, notes, orders};
 use hundi_gateway_types::base::alias_handle::Form;
@@ -145,17 +145,8 @@ pub(crate) async fn find_original(
 ) -> Result<Option<Payment>, Problem> {
     let asked = payees::decode_payment_code(app, payee).ok();
     let sale = asked.as_ref().and_then(|it| payment_codes::single_use_reference(app, it));
-    let mut once = None;
-    match payees::identify(app, me.actor(), payee, &[]).await {
-        Ok(Identified::Alias(alias)) => {
-            if let Some(reference) = single_use::reference(alias.terms()) {
-                once = single_use::is_retry(app, key, reference).await?.then_some(reference);
-            }
-        }
-        Err(error) if error.is_server_error() => return Err(error),
-        _ => {}
-    }
-    for reference in [key.0].into_iter().chain(sale).chain(once) {
+    for reference in [key.0].into_iter().chain(references::claimed_by(app, key).await?).chain(sale)
+    {
         let before = match lookup::read(app, PaymentId(reference)).await {
             Err(none) if none.is_not_found() => continue,
             before => before?,
@@ -226,6 +217,11 @@ async fn submit_payment(
         once => once,
     };
     let (reference, recalled) = (sale.or(once).unwrap_or(key.0), decode_entries(&body.entries)?);
+    if reference != key.0
+        && references::claimed_by(app, key).await?.is_some_and(|it| it != reference)
+    {
+        return Err(keyed::used("a payment of another code or alias"));
+    }
     let (to, to_row) = resolved_payee.account;
     let mut terms = ScreeningOptions::from_location(body.place)?;
     // A payment of a single-use code cannot be held for review: the waiting merchant would never be
@@ -238,6 +234,7 @@ async fn submit_payment(
     }
     let paid = Transfer {
         id: PaymentId(reference),
+        key: sale.or(once).map(|_| key),
         from: *from,
         target: Target::Account(to),
         currency: row.currency,
@@ -254,9 +251,6 @@ async fn submit_payment(
         ))
         .with_code(ErrorCode::OtherCurrency));
     }
-    if once.is_some() {
-        return Box::pin(single_use::pay(app, me, key, &paid)).await;
-    }
     let done = transfer(app, me, &paid).await;
     if let (Ok(done), Some(code), None) = (&done, &resolved_payee.request, sale) {
         phone_sales::record_code(app, (to, code.payee.key), reference, done.review.is_some()).await;
@@ -265,6 +259,7 @@ async fn submit_payment(
         Some(asked) if sale.is_some() && refused.has_code(ErrorCode::KeyUsed) => {
             payment_codes::already_paid_error(asked, app.clock.now())
         }
+        _ if once.is_some() && refused.has_code(ErrorCode::KeyUsed) => single_use::used(),
         _ => refused,
     })
 }

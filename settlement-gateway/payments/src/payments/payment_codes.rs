@@ -115,13 +115,15 @@ pub async fn check_not_paid_offline(
     let pays_request = move |paid: &Payment| {
         let is_unpaid = matches!(paid.entry.standing, EntryStatus::Decided(outcome)
             if !matches!(outcome, Outcome::Settled | Outcome::Contested));
-        paid.entry.opened == Some(EntryContent::Payment { payee, request }) && !is_unpaid
+        !is_unpaid
+            && matches!(paid.entry.opened, Some(EntryContent::Payment { payee: to, request: of, .. })
+                if (to, of) == (payee, request))
     };
     let is_paid = app.with_journal(move |journal| {
         let latest = payments.into_iter().flatten().take(PAYMENTS_MAX);
         // The amount may have been split across several offline payments.
         let parts = latest.take_while(|it| it.at >= since).filter(pays_request);
-        let paid = parts.map(|it| it.sum().minor()).reduce(u64::saturating_add);
+        let paid = parts.map(|it| it.entry.sum().minor()).reduce(u64::saturating_add);
         journal.sound().map(|()| paid >= Some(sum.minor()))
     });
     if is_paid.await? { Err(already_paid_error(payment_request, app.clock.now())) } else { Ok(()) }

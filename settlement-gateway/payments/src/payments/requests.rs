@@ -365,6 +365,7 @@ async fn pay(
     }
     me.account(Some(&request.payer.to_string()))?;
     let paid = Transfer {
+        key: None,
         id: PaymentId(request.id),
         from: request.payer,
         target: Target::Account(request.payee),

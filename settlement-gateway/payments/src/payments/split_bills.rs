@@ -409,6 +409,7 @@ pub(crate) async fn accept(
         me.account(Some(&share.account.to_string()))?;
         let (payer, payee) = u8::try_from(number).ok().zip(hold.terms.payee).ok_or_else(missing)?;
         let paid = Transfer {
+            key: None,
             id,
             from: share.account,
             target: Target::Share { pot, payer, payee },

@@ -7,7 +7,6 @@
 
 mod candidates;
 
-use crate::accounts::debts;
 use candidates::Candidates;
 use futures::{StreamExt, stream};
 use hundi_gateway_service::Service;
@@ -129,16 +128,13 @@ async fn run_pass(app: &Service, candidates: &mut Candidates) -> Result<(), Prob
     if moves.is_empty() {
         return Ok(());
     }
-    // Sweep only between open accounts that still belong to the same customer. Money that arrives in
-    // a debtor's account stays there until the debt is collected.
-    let debtors = debts::totals(app).await?;
+    // Sweep only between open accounts that still belong to the same customer.
     let allowed = app.with_db(move |db| {
         let mut allowed = Vec::with_capacity(moves.len());
         for (holder, (ends, input)) in moves {
             let held = holders::accounts_of(db, &holder)?;
-            let is_allowed = ends.iter().all(|end| held.contains(end))
-                && !debtors.contains_key(&ends[0].to_string())
-                && notes::closed(db, &ends[0])?.is_none();
+            let is_allowed =
+                ends.iter().all(|end| held.contains(end)) && notes::closed(db, &ends[0])?.is_none();
             allowed.extend(is_allowed.then_some(input));
         }
         Ok(allowed)

@@ -15,6 +15,7 @@ use hundi_gateway_storage::db::risk::Review;
 use hundi_gateway_storage::db::{customer_details, risk};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::dto::change_requests::ApprovalReason;
+use hundi_gateway_types::dto::effects::{BANK, Effect, EffectKind, PROVIDER};
 use hundi_gateway_types::dto::integrations::ApiScope::{Manage, Read};
 use hundi_gateway_types::dto::risk::{
     FlagRequest, Review as ReviewResponse, ReviewCause, ReviewedPayment, Reviews, State,
@@ -26,6 +27,7 @@ use hundi_ledger::id::Hash;
 use hundi_service::money::parse_currency;
 use hundi_service::pasted;
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use std::cmp::Reverse;
 use utoipa::IntoParams;
 
@@ -53,6 +55,7 @@ pub(super) fn commands() -> Vec<Command> {
         )
         .scopes(MANAGE_FUNDS)
         .audited()
+        .with_preview(|call, _: IgnoredAny| preview(call, State::Cleared))
         .with_approval_policy(|app, principal, id, _| {
             Box::pin(release_approval_policy(app, principal, id))
         }),
@@ -63,7 +66,8 @@ pub(super) fn commands() -> Vec<Command> {
             |call| close(call, State::Confirmed),
         )
         .scopes(MANAGE_FUNDS)
-        .audited(),
+        .audited()
+        .with_preview(|call, _: IgnoredAny| preview(call, State::Confirmed)),
     ]
 }
 
@@ -266,14 +270,13 @@ async fn find_payment(
     let found = match pasted::parse::<Hash>(id) {
         Ok(id) => {
             let read = app.bank.ask(move |bank| {
-                let entry = bank.entry(&id)?;
+                let sale = bank.sale(&id)?;
+                let entry = sale.first();
                 let payer = bank.authors().get(&entry.header.header.author.key)?;
                 let payee = entry.opened.and_then(|it| bank.authors().get(&it.payee().key));
                 let is_own =
                     payer.customer == account || payee.is_some_and(|it| it.customer == account);
-                is_own.then(|| {
-                    (id.to_string(), payer.currency.code(), entry.header.header.amount.minor())
-                })
+                is_own.then(|| (sale.id().to_string(), payer.currency.code(), sale.total().minor()))
             });
             read.await?
         }
@@ -306,6 +309,22 @@ async fn release_approval_policy(
     let currency = parse_currency(&paid.currency).map_err(Problem::conflict)?;
     Ok((paid.amount_minor > rbac::approval_threshold_minor(app, principal.role(), currency))
         .then_some(ApprovalReason::Sum))
+}
+
+async fn preview(Call { app, at, .. }: Call, decision: State) -> Result<Vec<Effect>, Problem> {
+    let Review { matter, state, account, payment, .. } = load_review(&app, &at).await?;
+    let Some(paid) = payment.filter(|_| (matter, state) == (ReviewCause::Held, State::Open)) else {
+        return Ok(Vec::new());
+    };
+    let (currency, minor) =
+        (parse_currency(&paid.currency).map_err(Problem::conflict)?, paid.amount_minor);
+    let effect = match decision {
+        State::Cleared => {
+            EffectKind::Pay.of(account, paid.to.as_deref().unwrap_or(PROVIDER), currency, minor)
+        }
+        _ => EffectKind::Release.of(BANK, account, currency, minor),
+    };
+    Ok(vec![Effect { payment_id: Some(paid.id), ..effect }])
 }
 
 /// Records a reviewer's decision. A decision on a dispute or flag can be revised; one on a held

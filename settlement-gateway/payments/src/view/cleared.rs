@@ -2,7 +2,7 @@
 //! the other bank's [`Remittance`] says which of its entries are refunds or parts.
 
 use super::View;
-use super::offline::{self, Entries};
+use super::offline::Entries;
 use crate::accounts::manage::devices;
 use crate::accounts::trial_balance::available_balance;
 use hundi_api::payment::{Leg, Method, Payment, PaymentStatus, StatusReason};
@@ -85,7 +85,7 @@ impl Cleared {
             }
             _ => None,
         });
-        refunds.filter(|it| offline::original(it) == Some(self.payment.entry)).collect()
+        refunds.filter(|it| it.refund_of() == Some(self.payment.entry)).collect()
     }
 
     /// Returns the ID of the payment that it pays or refunds, and whether it is a refund.
@@ -112,9 +112,12 @@ impl Cleared {
             };
             Leg::new(part.to_string(), minor, reason)
         };
-        let legs = parts.into_iter().map(leg).collect();
+        let legs = Vec::from_iter(parts.into_iter().map(leg));
+        let earliest = legs.iter().find(|it| it.status_reason != Some(StatusReason::Bank));
+        let is_first = earliest.is_none_or(|it| it.id == id.to_string());
         let (payment_id, _) = self.payment_id(entries);
         View {
+            is_first,
             refund_id: refund_of.map(|_| first.to_string()),
             refund_of: refund_of.map(|it| it.to_string()),
             ..View::new(
@@ -156,7 +159,7 @@ pub fn is_itemised(
 }
 
 /// Returns the first part of the payment that an entry from `debtor` belongs to.
-pub(super) fn first_part(
+pub(crate) fn first_part(
     past: &EventHistory,
     network: &NetworkId,
     debtor: BankNumber,

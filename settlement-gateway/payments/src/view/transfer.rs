@@ -3,7 +3,7 @@
 use super::offline::Entries;
 use super::{Transfer, View};
 use hundi_api::customer::PaymentReviewState;
-use hundi_api::payment::{Leg, Method, Payment, PaymentStatus, StatusReason};
+use hundi_api::payment::{Leg, Method, Payment, StatusReason};
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::posting::review_holds::{is_authorization, review_state};
@@ -90,12 +90,9 @@ async fn load_special(app: &Service, transfer: Transfer) -> Result<View, Problem
     let legs = amounts.into_iter().map(|(minor, reason)| Leg::new(hex(line), minor, reason));
     let payment = Payment::new(payment_id, method, legs.collect());
     Ok(View {
-        // Buying vouchers has succeeded, whatever becomes of them.
-        status: if method == Method::Voucher {
-            PaymentStatus::Succeeded
-        } else {
-            payment.payment_status
-        },
+        status: payment.payment_status,
+        is_first: true,
+        standing: None,
         payment,
         refund_id: (is_part(&reference) || original.is_some()).then(|| hex(line)),
         refund_of: original.map(|it| match it {

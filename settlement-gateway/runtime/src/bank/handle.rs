@@ -175,11 +175,21 @@ impl BankHandle {
         &self,
         build: impl FnOnce(&Bank) -> Vec<Action> + Send + 'static,
     ) -> Result<Result<(), ActionError>, AskBankError> {
+        self.try_act(|bank| Ok(build(bank))).await
+    }
+
+    /// Like [`BankHandle::act`], but `build` can refuse.
+    pub async fn try_act<E: From<ActionError> + Send + 'static>(
+        &self,
+        build: impl FnOnce(&Bank) -> Result<Vec<Action>, E> + Send + 'static,
+    ) -> Result<Result<(), E>, AskBankError> {
         self.call(|bank, now, entropy, keys| {
             let mut outputs = Outputs::default();
-            let done = (0_u64..).zip(build(bank)).try_for_each(|(at, action)| {
-                let entropy = blake3::keyed_hash(&entropy, &at.to_le_bytes()).into();
-                bank.act(now, entropy, action, keys).map(|more| outputs.append(more))
+            let done = build(bank).and_then(|actions| {
+                (0_u64..).zip(actions).try_for_each(|(at, action)| {
+                    let entropy = blake3::keyed_hash(&entropy, &at.to_le_bytes()).into();
+                    Ok(outputs.append(bank.act(now, entropy, action, keys)?))
+                })
             });
             Ok((outputs, done))
         })

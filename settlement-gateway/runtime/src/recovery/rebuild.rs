@@ -304,7 +304,7 @@ pub fn from_records(
         projection::reset(&*target.db)?;
         restore_standings(&bank, &*target.journal, &*target.db)?;
         stale_marker::save(&*target.db, stale.as_ref())?;
-        let open = TASKS.all(&*target.db)?.len() + bank.rebuild_debts().len();
+        let open = TASKS.all(&*target.db)?.len() + bank.rebuild_debts().count();
         let remaining = stale.iter().map(|stale| format!("The bank is stopped: {stale}"));
         let remaining =
             remaining.chain((open > 0).then(|| format!("Tasks at that time: {open}. See Today")));

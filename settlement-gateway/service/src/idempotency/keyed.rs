@@ -54,6 +54,20 @@ pub fn is_account(me: &Customer, named: Option<&str>, original: CustomerId) -> b
     }
 }
 
+/// Fails if the original is of an account that the caller's API key may not use.
+pub fn check_reach(me: &Customer, original: CustomerId) -> Result<(), Problem> {
+    if me.reach.is_limited() && !me.all_accounts().contains(&original) {
+        Err(bare())
+    } else {
+        Ok(())
+    }
+}
+
+/// Returns the error for a reused key, without a word about the original.
+pub fn bare() -> Problem {
+    used("another request")
+}
+
 /// Returns the error for a request that differs from the original in `field`.
 pub fn differs(kind: &str, id: impl Display, field: &str) -> Problem {
     used(&format!("{kind} {id}, with a different `{field}`"))

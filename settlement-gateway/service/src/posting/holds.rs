@@ -17,6 +17,7 @@ use hundi_gateway_storage::db::holds::{self, convert};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::base::payment_id::PaymentId;
+use hundi_gateway_types::dto::effects::{BANK, Effect, EffectKind, merged};
 use hundi_gateway_types::dto::holds::{
     Deposit, EscrowBalance, EscrowBalances, EscrowStatus, Hold as HoldResponse, Share, VoidedHold,
 };
@@ -25,6 +26,7 @@ use hundi_gateway_types::dto::staff::Role::Admin;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::{Actor, Ending, EscrowId, History, Hold, Purpose};
 use hundi_journal::input::Input;
+use serde::de::IgnoredAny;
 use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::sync::Arc;
@@ -36,7 +38,8 @@ pub fn commands() -> Vec<Command> {
             .scopes(&[Read]),
         act(Admin, "/v1/holds/{account}/void", "Return a frozen hold's funds to its payers", void)
             .audited()
-            .requires_approval(),
+            .requires_approval()
+            .with_preview(preview_void),
     ]
 }
 
@@ -305,16 +308,26 @@ pub async fn incoming_for_orders(app: &Service, merchant: CustomerId) -> Result<
     Ok(total.await?)
 }
 
-async fn void(Call { app, at: account, number, .. }: Call) -> Result<VoidedHold, Problem> {
+async fn find_frozen(app: &Service, account: &str) -> Result<(EscrowId, History), Problem> {
     let missing = || Problem::not_found("there is no such hold: see `hold list`");
-    let pot = EscrowId::of(&parse(&account, "account")?).ok_or_else(missing)?;
-    if find(&app, pot).await?.is_some() {
+    let pot = EscrowId::of(&parse(account, "account")?).ok_or_else(missing)?;
+    if find(app, pot).await?.is_some() {
         let detail =
             "this hold is not frozen: stop its sheet, reject its payment, or let it expire";
         return Err(Problem::conflict(detail).with_code(ErrorCode::NotFrozen));
     }
-    let history =
-        Some(history(&app, pot).await?).filter(|it| !it.is_empty()).ok_or_else(missing)?;
+    Ok((pot, Some(history(app, pot).await?).filter(|it| !it.is_empty()).ok_or_else(missing)?))
+}
+
+async fn preview_void(Call { app, at, .. }: Call, _: IgnoredAny) -> Result<Vec<Effect>, Problem> {
+    let deposits = find_frozen(&app, &at).await?.1.deposits().into_iter();
+    Ok(merged(
+        deposits.map(|it| EffectKind::Release.of(BANK, it.payer, it.currency, it.amount.minor())),
+    ))
+}
+
+async fn void(Call { app, at: account, number, .. }: Call) -> Result<VoidedHold, Problem> {
+    let (pot, history) = find_frozen(&app, &account).await?;
     let posted =
         Instruction::void_frozen(pot, Actor::Staff(number.map(|it| it.0))).post(&app).await??;
     Ok(VoidedHold {

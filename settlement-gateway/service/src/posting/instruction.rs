@@ -5,6 +5,7 @@
 
 use super::transfer::{RoutedPosting, Target, Transfer};
 use crate::current_customer::Customer;
+use crate::safety::recovery_records::Fact;
 use hundi_gateway_storage::db::payments::memo_key;
 use hundi_gateway_types::dto::kill_switches::PaymentFeature;
 use hundi_journal::account::CustomerId;
@@ -127,6 +128,7 @@ impl Instruction {
             }
         };
         let routed = if let Target::Routed(routed) = &paid.target { Some(routed) } else { None };
+        let key = super::references::claim_id(paid.key.map_or(id.0, |it| it.0));
         let leaves_customer = !me.owns(&paid.to());
         Self {
             pause: if leaves_customer {
@@ -139,7 +141,10 @@ impl Instruction {
             recalled: paid.recalled.clone(),
             intent: routed.map(|it| it.intent.clone().into()),
             claim: routed.and_then(|it| it.claim.clone()),
-            unused_record: routed.map(|it| it.record),
+            unused_record: Some(routed.map_or(key, |it| it.record)),
+            records: Vec::from_iter(
+                paid.key.map(|_| Input::Note(Fact::Claimed { by: id.0 }.encode(key, 0))),
+            ),
             memo: paid.memo.clone().map(|memo| (memo_key(&from, &id.0), memo)),
             ..Self::unchecked(id.0, input)
         }

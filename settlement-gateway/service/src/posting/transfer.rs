@@ -5,6 +5,7 @@ use crate::error::Problem;
 use hundi_api::customer::Place as RequestLocation;
 use hundi_gateway_runtime::bank::handle::AskBankError;
 use hundi_gateway_types::base::error_code::ErrorCode;
+use hundi_gateway_types::base::id::OperationId;
 use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::HandleError;
@@ -18,6 +19,8 @@ use hundi_risk::place::Place;
 #[derive(Clone, Debug)]
 pub struct Transfer {
     pub id: PaymentId,
+    /// The idempotency key, if `id` derives from a single-use code or alias instead.
+    pub key: Option<OperationId>,
     pub from: CustomerId,
     pub target: Target,
     pub currency: Currency,
@@ -73,6 +76,7 @@ impl Transfer {
     /// Builds the transfer that opens and funds a hold.
     pub fn funding_hold(hold: Box<HoldTerms>, recalled: Vec<Vec<u8>>) -> Self {
         Self {
+            key: None,
             id: PaymentId(hold.funding(0)),
             from: hold.owner,
             currency: hold.currency,

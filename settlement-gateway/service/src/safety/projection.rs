@@ -9,11 +9,13 @@ use super::recovery_records::{self, Fact};
 use crate::Service;
 use crate::error::Problem;
 use hundi_gateway_runtime::bank::handle::AskBankError;
+use hundi_gateway_storage::db::cash_debts;
 use hundi_gateway_storage::db::feed::Notice;
 use hundi_gateway_storage::db::projection::{self, Cursor, VERSIONS, Version};
 use hundi_gateway_storage::db::rows::SqlStatement;
 use hundi_gateway_storage::db::{Database, external, holds, orders, payments};
 use hundi_gateway_storage::journal::StoreError;
+use hundi_journal::debt::Receivable;
 use hundi_journal::event::{Change, Event};
 use hundi_journal::fact::Fact as StoredFact;
 use hundi_journal::past::Topic;
@@ -182,6 +184,12 @@ impl Batch {
                         };
                         self.has_notices |= !version.is_empty();
                         self.statements.extend(version);
+                    } else if let Some(instalment) = Receivable::instalment(stored) {
+                        self.statements.extend(cash_debts::instalment_stmts(
+                            db,
+                            event,
+                            &instalment,
+                        )?);
                     }
                 }
                 Change::HoldOpened { hold, actor } => {

@@ -226,6 +226,11 @@ pub enum Fact {
     PullCounted {
         payment: ExternalPaymentId,
     },
+    /// The idempotency key or statement line from which the record's ID derives has been used `by`
+    /// this payment or advice.
+    Claimed {
+        by: [u8; 16],
+    },
 }
 
 /// The assignment of an account to a customer login.
@@ -309,6 +314,7 @@ impl Fact {
             | Self::CoolingOff(_)
             | Self::BankWrittenOff { .. }
             | Self::PullCounted { .. }
+            | Self::Claimed { .. }
             | Self::RefundKey(_) => return None,
         };
         Some([name.as_bytes(), b":", &id].concat())
@@ -365,6 +371,7 @@ impl Fact {
             | Self::BankWrittenOff { .. }
             | Self::CoreLink(_)
             | Self::PullCounted { .. }
+            | Self::Claimed { .. }
             | Self::External(_) => false,
         }
     }
@@ -388,6 +395,9 @@ impl Fact {
 
     /// Decodes a stored record. Returns `None` for a kind added by a later release.
     pub fn decode(stored: &StoredFact) -> Option<Self> {
+        if let Some(booking) = external::bookings::Booking::of_instalment(stored) {
+            return Some(Self::Booked(booking.into()));
+        }
         Self::try_from_slice(&[&[u8::try_from(stored.kind).ok()?], &stored.data[..]].concat()).ok()
     }
 }

@@ -220,7 +220,7 @@ async fn pay(client: Client, Input(body): Input) -> Reply {
     };
     let paid = match code {
         Some(code) => switch::codes::pay(&client, code, new).await?.1,
-        None => transactions::pay(&client, client.reference(&body.0)?, new).await?,
+        None => transactions::pay(&client, client.reference(&body.0).await?, new).await?,
     };
     check_not_failed(&paid)?;
     let (message, estimate) = match paid.status {
@@ -266,7 +266,7 @@ async fn refund(client: Client, Input(body): Input) -> Reply {
     let original = find_transaction(&client, body.text("txn_id"), "Original transaction").await?;
     let currency = switch::currency(&original.amount.0)?;
     let minor = body.optional("refund_amount").map(|_| body.amount("refund_amount", currency));
-    let (key, reason) = (client.reference(&body.0)?, body.optional("reason"));
+    let (key, reason) = (client.reference(&body.0).await?, body.optional("reason"));
     let reason = reason.unwrap_or("Customer request");
     let done = transactions::refund(&client, key, &original, minor.transpose()?, reason).await;
     let done = done.map_err(|it| it.with_params(json!({ "current_status": original.status })))?;
@@ -308,7 +308,7 @@ async fn pay_offline(client: Client, Input(body): Input) -> Reply {
     }
     let (user, _) = (required(&body, "user_id")?, required(&body, "amount")?);
     let lifetime = body.parse("expiry_hours").map(|hours: u64| hours * 3_600);
-    let (reference, app) = (client.reference(&body.0)?, &client.app);
+    let (reference, app) = (client.reference(&body.0).await?, &client.app);
     let (token, secret) = tokens::create(&client, reference, user, money(&body)?, lifetime).await?;
     let token = render_token(&token, &secret, "active", app.clock.now());
     let response = json!({ "token": token, "message": "Offline token created successfully" });

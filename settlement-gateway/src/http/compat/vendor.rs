@@ -148,7 +148,8 @@ async fn users(client: Client) -> Result<Json<Value>, Problem> {
 }
 
 async fn add_money(client: Client, Path(user): Path<String>, Input(query): Input) -> Reply {
-    let (reference, minor) = (client.reference(&query.0)?, query.amount("amount", currency()?)?);
+    let (reference, minor) =
+        (client.reference(&query.0).await?, query.amount("amount", currency()?)?);
     let balance = vendor::deposit(&client, reference, user_id(&user)?, minor).await?;
     Ok(format!("Money added to wallet successfully. New balance: {}", amount(balance)?))
 }
@@ -159,7 +160,8 @@ async fn check_balance(client: Client, Path(user): Path<String>) -> Result<Json<
 }
 
 async fn to_offline(client: Client, Path(user): Path<String>, Input(query): Input) -> Reply {
-    let (reference, minor) = (client.reference(&query.0)?, query.amount("amount", currency()?)?);
+    let (reference, minor) =
+        (client.reference(&query.0).await?, query.amount("amount", currency()?)?);
     let balance = vendor::transfer_to_offline(&client, reference, user_id(&user)?, minor).await?;
     Ok(format!("Money transferred successfully. Offline balance: {}", amount(balance)?))
 }
@@ -182,7 +184,8 @@ async fn approve_vendor(client: Client, Path((_, vendor)): Path<(String, String)
 }
 
 async fn to_personal(client: Client, Path(vendor): Path<String>, Input(query): Input) -> Reply {
-    let (reference, minor) = (client.reference(&query.0)?, query.amount("amount", currency()?)?);
+    let (reference, minor) =
+        (client.reference(&query.0).await?, query.amount("amount", currency()?)?);
     let moved = vendor::transfer_to_personal(&client, reference, vendor_id(Some(&vendor))?, minor);
     let [store, personal] = moved.await?.map(amount);
     Ok(format!(
@@ -210,12 +213,13 @@ fn outcome(payment: &Payment, [paid, held]: [&str; 2]) -> Reply {
 }
 
 async fn pay_online(client: Client, Input(body): Input) -> Reply {
-    let paid = vendor::pay_online(&client, client.reference(&body.0)?, purchase(&body)?).await?;
+    let paid =
+        vendor::pay_online(&client, client.reference(&body.0).await?, purchase(&body)?).await?;
     outcome(&paid, ["Payment successful.", "Payment flagged. Payment made from > 20 km"])
 }
 
 async fn pay_offline(client: Client, Input(body): Input) -> Reply {
-    let request = client.reference(&body.0)?;
+    let request = client.fingerprint(&body.0)?;
     let paid = vendor::pay_offline(&client, request, body.text("code"), purchase(&body)?).await?;
     outcome(&paid, ["Offline payment successful.", "payment flagged. distance > 20km"])
 }

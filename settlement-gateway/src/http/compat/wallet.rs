@@ -200,7 +200,7 @@ async fn pay(client: &Client, body: &Fields, mut quote: Value) -> Result<Externa
     }
     quote["amount_minor"] = body.amount("amount", currency)?.into();
     let quote = native::post(native::call(app, me, None), "/v1/quotes", quote);
-    native::pay_quote(app, me, client.reference(&body.0)?, Box::pin(quote)).await
+    native::pay_quote(app, me, client.reference(&body.0).await?, Box::pin(quote)).await
 }
 
 /// Returns the reference by which the provider knows a payment.

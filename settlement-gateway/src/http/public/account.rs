@@ -19,7 +19,7 @@ use hundi_gateway_operations::events::family::{self, FamilyQuery, FamilyView};
 use hundi_gateway_operations::events::push::{self, SubscriptionAction};
 use hundi_gateway_payments::accounts::debts;
 use hundi_gateway_payments::accounts::trial_balance::available_balance;
-use hundi_gateway_payments::dto::debts::LateTotals;
+use hundi_gateway_payments::dto::debts::DebtTotals;
 use hundi_gateway_payments::dto::payments::Payments;
 use hundi_gateway_payments::offline::{
     covers, integrity, limits, lost_devices, recalls, supervised,
@@ -166,7 +166,7 @@ pub(super) struct Account {
     #[serde(skip_serializing_if = "Option::is_none")]
     interbank_pending_minor: Option<u64>,
     #[serde(flatten)]
-    late: LateTotals,
+    late: DebtTotals,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     debts: Vec<Debt>,
     #[serde(flatten)]
@@ -510,7 +510,7 @@ async fn account_response(
         cooling_off: period
             .map(|it| CoolingOff { until: it.until, is_this: it.device == author.key.0 }),
         interbank_pending_minor: Some(pending_minor).filter(|it| *it > 0),
-        late: debts::late_totals(app, customer).await?,
+        late: debts::totals(app, customer).await?,
         debts: owed,
         selling: selling_terms(public, author).await?,
     }))

@@ -40,7 +40,9 @@ pub(super) async fn receive(
 
 async fn answer(app: &Service, peer: &Peer, request: Request) -> Result<Value, Problem> {
     Ok(match request {
-        Request::Exchange { numbers } => json!(exchange::answer(app, peer, numbers).await?),
+        Request::Exchange { numbers, has_refusals } => {
+            json!(exchange::answer(app, peer, numbers, has_refusals).await?)
+        }
         Request::Books { at } => json!(consolidation::answer(app, peer, at).await?),
         Request::Payee(credit) => json!(incoming::look_up(app, peer, &credit).await?),
         Request::Pay { payment, credit, memo } => {

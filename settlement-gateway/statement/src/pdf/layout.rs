@@ -535,6 +535,7 @@ mod tests {
             slip: String::new(),
             recovered: false,
             refund_of: String::new(),
+            payment_id: String::new(),
             by_bank: false,
             change_minor: -125_000,
             balance_minor: 5,

@@ -17,6 +17,7 @@ fn line(kind: Kind, other: &str, memo: &str, change_minor: i64, balance_minor: i
         slip: String::new(),
         recovered: false,
         refund_of: String::new(),
+        payment_id: String::new(),
         by_bank: false,
         change_minor,
         balance_minor,
@@ -107,14 +108,14 @@ fn csv_export_matches_expected_text() {
     let written = text(&statement(vec![account]), Format::Csv);
     let expected = [
         "\u{feff}Date,Time,Kind,Who,Memo,Amount,Balance,Currency,Account,Name,Id,Refund of,\
-         In on that day,Out on that day"
+         In on that day,Out on that day,Offline payment"
             .to_owned(),
-        format!("2026-12-01,,Opening balance,,,,10.00,INR,{number},Asha,,,,"),
+        format!("2026-12-01,,Opening balance,,,,10.00,INR,{number},Asha,,,,,"),
         format!(
-            "2026-12-03,14:05,Payment,\"Chai, & Co.\",चाय,-12.50,-2.50,INR,{number},Asha,{id},,,"
+            "2026-12-03,14:05,Payment,\"Chai, & Co.\",चाय,-12.50,-2.50,INR,{number},Asha,{id},,,,"
         ),
-        format!("2026-12-03,14:05,Cash in,,'=1+1,0.05,-2.45,INR,{number},Asha,{id},,0.05,12.50"),
-        format!("2026-12-31,,Closing balance,,,,-2.45,INR,{number},Asha,,,,"),
+        format!("2026-12-03,14:05,Cash in,,'=1+1,0.05,-2.45,INR,{number},Asha,{id},,0.05,12.50,"),
+        format!("2026-12-31,,Closing balance,,,,-2.45,INR,{number},Asha,,,,,"),
         String::new(),
     ];
     assert_eq!(written, expected.join("\r\n"));

@@ -22,7 +22,7 @@ pub const SPELLINGS: Collection<String> = Collection::of("alias spelling");
 /// One marker for each handle that was chosen rather than generated, grouped by account.
 pub const CHOSEN: Collection<bool> = Collection::of("alias chosen");
 /// The payment reference of a single-use alias, keyed by the idempotency key of each attempt to pay
-/// it and indexed by that reference.
+/// it before journal format 14.
 pub const PAYMENT_KEYS: Collection<[u8; 16]> = Collection::of("alias payment key");
 
 /// The terms of an alias, which never change. Stored in the journal: keep the field order.

@@ -100,6 +100,11 @@ pub(crate) fn replace_memo(
     db.change(&[(DELETE_MEMO, vec![key()]), (INSERT_MEMO, vec![key(), memo.into()])]).map(drop)
 }
 
+/// Whether a refund has been requested under this idempotency reference.
+pub fn is_refund_key(db: &dyn Database, key: &[u8; 16]) -> Result<bool, StoreError> {
+    Ok(select_one(db, &(PART_OF, vec![(*key).into()]), |_| Some(()))?.is_some())
+}
+
 /// Deletes a memo, for example after its payment has failed.
 pub fn delete_memo(db: &dyn Database, reference: &[u8; 16]) -> Result<(), StoreError> {
     db.change(&[(DELETE_MEMO, vec![(*reference).into()])]).map(drop)

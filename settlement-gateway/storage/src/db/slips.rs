@@ -22,7 +22,11 @@ const NUMBER: &str = "SELECT number FROM slip WHERE reference = $1";
 
 /// Stores the slip number of a cash transaction, unless it already has one.
 pub fn save(db: &dyn Database, reference: &[u8; 16], number: &str) -> Result<(), StoreError> {
-    db.change(&[(INSERT, vec![(*reference).into(), number.into()])]).map(drop)
+    db.change(&[insert_stmt(reference, number)]).map(drop)
+}
+
+pub(super) fn insert_stmt(reference: &[u8; 16], number: &str) -> super::rows::SqlStatement {
+    (INSERT, vec![(*reference).into(), number.into()])
 }
 
 /// Deletes the slip number of a cash transaction that was not posted.

@@ -245,8 +245,15 @@ pub fn record_correction(
     operation: &Operation,
     request: &[u8; 16],
 ) -> Result<(), StoreError> {
+    db.change(&correction_stmts(operation, request)?).map(drop)
+}
+
+pub(super) fn correction_stmts(
+    operation: &Operation,
+    request: &[u8; 16],
+) -> Result<[SqlStatement; 2], StoreError> {
     let key = correction_key(operation);
-    db.change(&[CORRECTED.forgetting(&key), CORRECTED.adding(&key, None, request)?]).map(drop)
+    Ok([CORRECTED.forgetting(&key), CORRECTED.adding(&key, None, request)?])
 }
 
 pub fn corrected_by(

@@ -46,6 +46,7 @@ async fn exactly_one_customer_wins_race_for_alias() {
             assert_eq!(answers[1 - winner]["code"], "alias-used", "{answers:?}");
             assert_eq!(pay(payers[winner], to, to, 10), answers[winner]);
             assert_eq!(pay(payers[winner], "another", to, 10)["code"], "alias-used");
+            assert_eq!(pay(payers[winner], to, &account, 11)["code"], "key-used");
             assert_eq!(preview(&asha, to)["code"], "alias-used");
             assert_eq!(rotate(&ravi, &alias, "s")["code"], "alias-final");
 

@@ -234,7 +234,7 @@ fn debtor_cannot_withdraw_until_debt_is_paid() {
         assert!(provider.chargeback(reference(&payment), 101_400, Status::Succeeded));
         assert_eq!(refresh(staff, &payment)["owed_minor"], 40_000);
         for refused in [amina.api.post("/v1/quotes", &body), amina.execute(&new_key(), &order)] {
-            assert_outcome(&body, &refused, Some("owes the bank 400.00 NGN"));
+            assert_outcome(&body, &refused, Some("owes 400.00 NGN"));
             assert_eq!(refused.1["code"], "conflict");
         }
 

@@ -5,8 +5,7 @@ use crate::events::text;
 use crate::gateway::{keep_in_directory, until};
 use crate::payments::{announced, rows, sales, story, totals};
 use crate::policy::new_key;
-use hundi_ledger::id::RequestId;
-use hundi_ledger::record::receipt::PayeeVerdict::Accepted;
+use hundi_ledger::record::receipt::PayeeVerdict::{Accepted, RefusedDeclined};
 use hundi_people::Made;
 use serde_json::{Value, json};
 
@@ -72,9 +71,7 @@ fn offline_refund_from_another_bank_is_not_a_sale() {
 #[test]
 fn parts_above_the_cap_are_one_pending_payment_until_the_banks_settle() {
     with_banks(MEMBER, |one, two| {
-        let request = RequestId([7; 8]).in_parts();
-        let [first, second] =
-            [40_000, 500].map(|it| one.phone.pay_request(1, (&two.phone).into(), request, it));
+        let [first, second] = one.phone.pay_in_parts(&two.phone, [40_000, 500]);
         let id = first.id.to_string();
         one.settle(two, &[&first, &second]);
         sync(one, two);
@@ -91,6 +88,30 @@ fn parts_above_the_cap_are_one_pending_payment_until_the_banks_settle() {
             2,
             "each part is listed once"
         );
+    });
+}
+
+#[test]
+fn sale_refused_after_its_clearing_returns_from_the_other_bank() {
+    with_banks(MEMBER, |one, two| {
+        let parts = one.phone.pay_in_parts(&two.phone, [1_000, 200]);
+        one.staff.submit(&parts.each_ref().map(|it| it.item.clone()));
+        next_day(one, two);
+        assert_eq!(two.gain(), 1_200);
+        one.staff.submit(&parts.each_ref().map(|it| two.phone.receipt(it, RefusedDeclined)));
+        assert_eq!(one.staff.read("/v1/debts")["debts"][0]["owed_minor"], 1_200);
+        for _ in 0..2 {
+            sync(one, two);
+        }
+        assert_eq!(two.gain(), 0);
+        assert_eq!(
+            one.story(&parts[0].id.to_string()),
+            json!(["failed", "refused", 1_200, 0, 0, 1_200])
+        );
+        assert_eq!([totals(&one.customer), totals(&two.customer)], [[0, 0]; 2]);
+        for bank in [&*one, &*two] {
+            assert_eq!(bank.staff.read("/v1/debts")["debts"], json!([]));
+        }
     });
 }
 

@@ -104,6 +104,8 @@ pub enum ErrorCode {
     Circle,
     /// The gateway's clock has jumped, so it issues no grants for now.
     ClockDoubted,
+    /// The amounts or parties of a change request have changed since it was submitted. Ask again.
+    ChangedMeanwhile,
     /// The account is closed.
     Closed,
     /// The verification code or merchant code has expired. Ask for a new one.

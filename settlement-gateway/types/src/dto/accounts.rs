@@ -172,6 +172,9 @@ pub struct Account {
     /// corrections, and what the bank still collects for late offline payments.
     #[serde(default)]
     pub owes_minor: u64,
+    /// The part of `owes_minor` that a guarantee has paid, which `recover` and `write_off` settle.
+    #[serde(default)]
+    pub guarantee_owed_minor: u64,
     /// Staff-assigned device labels, by device ID.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub labels: BTreeMap<String, String>,

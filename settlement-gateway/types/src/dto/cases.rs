@@ -109,6 +109,12 @@ pub struct CaseExplanations {
 pub struct Payee {
     /// The offline payment's ID.
     pub entry: String,
+    /// The ID of the whole payment, which all its parts share.
+    #[serde(default)]
+    pub payment_id: String,
+    /// The total of all its parts, in minor units.
+    #[serde(default)]
+    pub total_minor: u64,
     /// The sequence number in the paying device's log.
     pub sequence: u32,
     /// The serial number of the offline spending allowance (grant) that the payment draws on.

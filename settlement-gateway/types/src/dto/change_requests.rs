@@ -1,6 +1,7 @@
 //! Change requests: staff actions with a reason, for maker-checker approval and the audit log.
 
 use super::Problem;
+use super::effects::Effect;
 use super::staff::UnknownVariant;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -96,11 +97,17 @@ pub enum ApprovalReason {
 }
 
 /// The result of checking whether a change needs approval.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[schema(as = Checked)]
 pub struct ApprovalCheckResponse {
     /// The reason that approval is needed; null if the change would be executed immediately.
     pub waits: Option<ApprovalReason>,
+    /// What the change would do to money now, where its body does not say it all.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub effects: Vec<Effect>,
+    /// Why the change would be refused now, if that is known beforehand.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub problem: Option<Problem>,
 }
 
 /// A checker's decision on another staff member's change request.
@@ -141,6 +148,10 @@ pub struct ChangeRequest {
     /// The request body for the endpoint in `path`.
     #[schema(value_type = Object)]
     pub body: Value,
+    /// What the change was to do to money when it was submitted for approval. It is refused if that
+    /// has changed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub effects: Vec<Effect>,
     /// The requester's reason for the change.
     pub reason: String,
     /// The request's current state.

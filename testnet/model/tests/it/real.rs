@@ -170,7 +170,8 @@ impl Stage {
     pub fn standing(&self, bank: &Bank, entry: Entry) -> Standing {
         match bank.entry(&self.id(entry)).map(|held| held.standing) {
             None => Standing::Absent,
-            Some(RealStanding::Contested) => match bank.debt(&self.id(entry)).unwrap().held {
+            Some(RealStanding::Contested) => match bank.unpaid_entry(&self.id(entry)).unwrap().held
+            {
                 Some(HoldReason::Review) => Standing::Contested,
                 Some(HoldReason::DoubleSpend) => Standing::Held,
                 None => Standing::Owed,
@@ -193,7 +194,7 @@ impl Stage {
 
     /// Returns the amount that an entry has paid its payee.
     pub fn moved(&self, bank: &Bank, entry: Entry) -> i8 {
-        let instalments = bank.debt(&self.id(entry)).map(|debt| debt.paid);
+        let instalments = bank.unpaid_entry(&self.id(entry)).map(|debt| debt.paid);
         let paid = instalments.or(bank.entry(&self.id(entry)).map(|held| held.paid));
         i8::try_from(paid.unwrap_or_default().minor()).unwrap()
     }

@@ -464,7 +464,7 @@ impl World {
         for (id, entry) in bank.open_entries() {
             match entry.standing {
                 EntryStatus::Decided(_) | EntryStatus::HeaderOnly => {}
-                EntryStatus::Contested if bank.debt(id).is_some() => {}
+                EntryStatus::Contested if bank.unpaid_entry(id).is_some() => {}
                 standing => {
                     return Some((Invariant::NoLoss, format!("entry {id} stays {standing:?}")));
                 }

@@ -7,7 +7,7 @@
 //! - No reserved funds are released to a double spender while a timely payee is still waiting.
 
 use hundi_journal::account::{Account, CustomerId, Party};
-use hundi_journal::debt::{Debt, HoldReason};
+use hundi_journal::debt::{HoldReason, UnpaidEntry};
 use hundi_journal::event::{Change, Event};
 use hundi_ledger::id::{Hash, NetworkId, PublicKey, Serial};
 use hundi_ledger::money::Amount;
@@ -51,7 +51,7 @@ impl Losses {
 
     fn apply_change(&mut self, step: Change, event: &Event, network: &NetworkId) {
         let at = self.bank_time(event.at);
-        if let Some(debt) = Debt::of(&step) {
+        if let Some(debt) = UnpaidEntry::of(&step) {
             // A review's debt is a timely payment, with a claim on the reserves and the guarantee.
             if debt.held != Some(HoldReason::Review) {
                 self.debts.insert(debt.entry);

@@ -276,7 +276,7 @@ impl World {
     /// Records a bank's open debts. It must have no pending writes.
     pub(in super::super) fn record_debts(&mut self, bank: u32) {
         let Some(books) = &self.hosts[bank as usize].bank else { return };
-        let open = books.debts().map(|it| Debt {
+        let open = books.unpaid_entries().map(|it| Debt {
             entry: it.entry.0,
             unpaid: it.unpaid().minor(),
             held: it.held.is_some(),

@@ -13,11 +13,11 @@ fn staff_charge_a_lost_phones_late_payment() {
     let read = |path: String| desk.client().get::<Value>(&path).unwrap();
     let (mut asha, hers) = desk.enrol_customer("Asha Venkatanarasimharajuvaripeta", 11, 1);
     let (ravi, _) = desk.enrol_customer("रवि की चाय <b>", 12, 3_600);
-    let sale = asha.pay(&ravi, 1_250);
+    let [first, sale] = asha.pay_in_parts(&ravi, [1_000, 250]);
     let lost = json!({ "author": asha.author.to_string(), "reason": "lost" });
     let _frozen: Value = desk.client().post("/v1/freezes", &lost).unwrap();
     until("the claims end", || read(format!("/v1/accounts/{hers}"))["reserved_minor"] == 0);
-    desk.submit(&[sale.item]);
+    desk.submit(&[first.item, sale.item]);
 
     let maker = desk.log_in(&driver, "meera", "reviewer", false);
     click_link(&maker, "unpaid sale waits");
@@ -35,6 +35,7 @@ fn staff_charge_a_lost_phones_late_payment() {
     click_link(&checker, "Approvals");
     click_link(&checker, "Charge unpaid sales");
     checker.sees("₹12.50, Asha").unwrap();
+    checker.sees("is charged ₹12.50 for रवि की चाय <b>").unwrap();
     save_screenshot(&checker, "late-payment-approval");
     checker.press("Approve").unwrap();
     until("it settles", || read(format!("/v1/entries/{}", sale.id))["outcome"] == "settled");

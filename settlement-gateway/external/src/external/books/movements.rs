@@ -6,8 +6,6 @@ use crate::external::reconciliation::cases;
 use crate::external::worker::REFERENCE_BYTES_MAX;
 use crate::external::{accounts, driver, rails};
 use crate::interbank::Interbank;
-use futures::FutureExt;
-use futures::future::BoxFuture;
 use hundi_gateway_service::command::{Call, Command, change, find_page};
 use hundi_gateway_service::current_customer::find_open_account;
 use hundi_gateway_service::error::Problem;
@@ -30,6 +28,7 @@ use hundi_gateway_types::base::interbank;
 use hundi_gateway_types::dto::bookings::{
     BookingKind, NewRailBooking, RailBooking, RailBookingFilter, RailBookings,
 };
+use hundi_gateway_types::dto::effects::Effect;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::staff::Role::Reviewer;
 use hundi_journal::account::CustomerId;
@@ -38,7 +37,6 @@ use hundi_ledger::money::{Amount, Currency};
 use hundi_rails::{CallError, Movement, MovementKind};
 use hundi_service::money::parse_currency;
 use jiff::civil::Date;
-use serde_json::Value;
 
 pub(super) fn commands() -> Vec<Command> {
     vec![
@@ -47,7 +45,7 @@ pub(super) fn commands() -> Vec<Command> {
         change(Reviewer, "/v1/rail-bookings", "Book a movement on a provider's account", create)
             .audited()
             .requires_approval()
-            .with_precheck(precheck),
+            .with_preview(preview),
     ]
 }
 
@@ -205,15 +203,10 @@ fn booked_already(how: &str) -> Problem {
     .with_code(ErrorCode::ReferenceUsed)
 }
 
-fn precheck<'a>(app: &'a Service, body: &'a Value) -> BoxFuture<'a, Result<(), Problem>> {
-    check_new(app, body).boxed()
-}
-
-async fn check_new(app: &Service, body: &Value) -> Result<(), Problem> {
-    // The handler explains a malformed body.
-    let Ok(body) = serde_json::from_value::<NewRailBooking>(body.clone()) else { return Ok(()) };
-    let (booking, _) = draft(app, body).await?;
-    find(app, &booking.rail, &booking.reference).await?.map_or(Ok(()), |_| Err(booked_already("")))
+async fn preview(Call { app, .. }: Call, body: NewRailBooking) -> Result<Vec<Effect>, Problem> {
+    let (booking, _) = Box::pin(draft(&app, body)).await?;
+    let stored = find(&app, &booking.rail, &booking.reference).await?;
+    stored.map_or(Ok(Vec::new()), |_| Err(booked_already("")))
 }
 
 async fn create(call: Call, body: NewRailBooking) -> Result<RailBooking, Problem> {

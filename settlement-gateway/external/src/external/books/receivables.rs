@@ -1,23 +1,21 @@
 //! Receivables: what customers owe after a reversal or chargeback that their balance did not cover.
-//! The debt is debited as money arrives, until it is paid or staff write it off.
+//! The journal collects it, until it is paid or staff write it off.
 
-use super::steps::History;
 use crate::external::driver;
-use hundi_gateway_payments::accounts::trial_balance::available_balance;
+use hundi_gateway_payments::accounts::debts;
 use hundi_gateway_service::command::{Call, Command, find_page};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::paging::{Page, Paged, paged};
-use hundi_gateway_service::posting::order_log::writable_time;
+use hundi_gateway_service::posting::versioned;
 use hundi_gateway_service::safety::projection;
 use hundi_gateway_service::{Service, account_ref};
-use hundi_gateway_storage::db::external::INDEX;
-use hundi_gateway_storage::db::external::bookings::{Booked, Booking, RECEIVABLES, debtor_key};
+use hundi_gateway_storage::db::external::bookings::RECEIVABLES;
 use hundi_gateway_types::base::account_number::AccountNumber;
-use hundi_gateway_types::dto::bookings::{BookingKind, Receivable, ReceivableFilter, Receivables};
+use hundi_gateway_types::base::id::ExternalPaymentId;
+use hundi_gateway_types::dto::bookings::{Receivable, ReceivableFilter, Receivables};
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
-use hundi_journal::account::{Account, CustomerId};
-use std::sync::Arc;
-use std::time::{Duration, Instant};
+use hundi_journal::debt::Cause;
+use hundi_journal::input::Input;
 
 pub(super) fn commands() -> Vec<Command> {
     vec![
@@ -26,38 +24,28 @@ pub(super) fn commands() -> Vec<Command> {
     ]
 }
 
-/// Minimum pause between runs of the collection job.
-const PAUSE: Duration = Duration::from_secs(1);
-/// The job pauses for this multiple of its last run's duration, up to 30 seconds.
-const PAUSE_FACTOR: u32 = 20;
-
 async fn list(
     Call { app, .. }: Call,
     filter: ReceivableFilter,
     page: Page,
 ) -> Result<Paged<Receivables>, Problem> {
-    let (size, before) = (page.size()?, page.newest_first()?);
-    let debtor = match filter.account {
-        Some(it) => Some(debtor_key(&account_ref::resolve(&app, &it).await?.0)),
-        None => None,
-    };
-    let rows =
-        projection::with_db(&app, move |db| RECEIVABLES.before(db, debtor, &before, size + 1));
-    let (bookings, next) = page.of_rows(rows.await?)?;
-    let receivables = app.with_db(move |db| {
+    let debtor = account_ref::resolve_any(&app, filter.account.as_deref()).await?;
+    let of_payment = |cause| if let Cause::Chargeback(id) = cause { Some(id) } else { None };
+    let (debts, next) = debts::page(&app, (debtor, of_payment), page).await?;
+    let receivables = projection::with_db(&app, move |db| {
         let mut all = Vec::new();
-        for Booking { at_micros, rail, currency, step, .. } in bookings {
-            let Some(step) = step else { continue };
+        for (payment, debt) in debts {
+            let booking = RECEIVABLES.get(db, &payment)?;
             all.push(Receivable {
-                id: step.payment.to_string(),
+                id: ExternalPaymentId(payment).to_string(),
                 status: "open",
-                created_at: at_micros / 1_000_000,
-                account: CustomerId(step.account).to_string(),
-                account_number: AccountNumber::from_account(&CustomerId(step.account)).digits(),
-                name: db.account(&CustomerId(step.account))?.map(|it| it.name),
-                rail,
-                currency,
-                owed_minor: step.after.owed_minor,
+                created_at: debt.opened_at,
+                account: debt.debtor.to_string(),
+                account_number: AccountNumber::from_account(&debt.debtor).digits(),
+                name: db.account(&debt.debtor)?.map(|it| it.name),
+                rail: booking.map(|it| it.rail).unwrap_or_default(),
+                currency: debt.currency.code(),
+                owed_minor: debt.owed.minor(),
             });
         }
         Ok(all)
@@ -65,49 +53,17 @@ async fn list(
     Ok(paged(Receivables { receivables: receivables.await? }, next))
 }
 
-async fn collect_all(app: &Service) -> Result<(), Problem> {
-    let mut debts = Vec::new();
-    for booking in app.with_db(|db| RECEIVABLES.all(db)).await? {
-        let currency = driver::currency(&booking.currency)?;
-        debts.extend(booking.step.map(|it| (it.payment, CustomerId(it.account), currency)));
+/// Returns the inputs that hand the journal the receivables which it does not collect yet: those from
+/// before journal format 14.
+pub async fn unstated_debts(app: &Service) -> Result<Vec<Input>, Problem> {
+    let all = projection::with_db(app, |db| RECEIVABLES.all(db)).await?;
+    let mut receivables = Vec::new();
+    for booking in versioned::retain_journalled(app, all, |it| it.id.0).await? {
+        receivables.extend(booking.receivable(driver::currency(&booking.currency)?));
     }
-    if debts.is_empty() || writable_time(app).await?.is_none() {
-        return Ok(());
-    }
-    let funded = app.bank.ask(move |bank| {
-        debts.retain(|&(_, id, currency)| {
-            available_balance(bank, Account::Customer(id), currency) > 0
-        });
-        debts
+    let inputs = app.bank.ask(|bank| {
+        let unstated = receivables.into_iter().filter(|it| bank.debt(it.cause).is_none());
+        unstated.map(|it| Input::Owe { receivable: it.into(), cause: None }).collect()
     });
-    for (payment, ..) in funded.await? {
-        let Some(state) = driver::load(app, payment).await? else { continue };
-        let mut history = History::load(app, &state).await?;
-        let booked = history.booked;
-        let owed_minor = booked.owed_minor.saturating_sub(history.balance(app).await?);
-        if owed_minor < booked.owed_minor {
-            history
-                .append(app, BookingKind::Recovery, Booked { owed_minor, ..booked }, None, None)
-                .await?;
-        }
-    }
-    Ok(())
-}
-
-/// Collects receivables until shutdown. Debts outlast their rail, so only a bank without rails and
-/// without external payments has nothing to do.
-pub(in crate::external) async fn run(app: Arc<Service>) {
-    if !app.rails.is_configured() {
-        let newest = projection::with_db(&app, |db| INDEX.before(db, None, &[u8::MAX], 1)).await;
-        if newest.is_ok_and(|it| it.is_empty()) {
-            return;
-        }
-    }
-    loop {
-        let begun = Instant::now();
-        if let Err(problem) = collect_all(&app).await {
-            tracing::debug!(?problem, "failed to collect receivables; will retry");
-        }
-        tokio::time::sleep((begun.elapsed() * PAUSE_FACTOR).clamp(PAUSE, PAUSE * 30)).await;
-    }
+    Ok(inputs.await?)
 }

@@ -20,6 +20,7 @@ use hundi_gateway_storage::db::external::bookings::{Booked, Booking};
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::base::house::House;
 use hundi_gateway_types::dto::bookings::{BookingKind, NewExternalPaymentStep};
+use hundi_gateway_types::dto::effects::{BANK, Effect, EffectKind, PROVIDER};
 use hundi_gateway_types::dto::external::{ExternalPayment, Status};
 use hundi_gateway_types::dto::staff::Role::Admin;
 use hundi_journal::account::{Account, CustomerId};
@@ -37,7 +38,8 @@ pub(super) fn commands() -> Vec<Command> {
             create,
         )
         .audited()
-        .requires_approval(),
+        .requires_approval()
+        .with_preview(preview),
     ]
 }
 
@@ -172,20 +174,20 @@ pub(in crate::external) fn decide(
 }
 
 /// A finished payment with its bookings.
-pub(super) struct History<'a> {
+struct History<'a> {
     state: &'a State,
     bookings: Vec<Booking>,
-    pub(super) booked: Booked,
+    booked: Booked,
 }
 
 impl<'a> History<'a> {
-    pub(super) async fn load(app: &Service, state: &'a State) -> Result<Self, Problem> {
+    async fn load(app: &Service, state: &'a State) -> Result<Self, Problem> {
         let bookings = super::load(app, &[state.id]).await?;
         Ok(Self { state, booked: Booked::of(state, &bookings), bookings })
     }
 
     /// Returns the balance of the payment's account, in minor units.
-    pub(super) async fn balance(&self, app: &Service) -> Result<u64, Problem> {
+    async fn balance(&self, app: &Service) -> Result<u64, Problem> {
         let account = Account::Customer(CustomerId(self.state.terms.account));
         let currency = driver::currency(&self.state.terms.currency)?;
         Ok(app.bank.ask(move |bank| available_balance(bank, account, currency)).await?)
@@ -193,7 +195,7 @@ impl<'a> History<'a> {
 
     /// Books the next step. Returns false if another step or payment came first, so that the caller
     /// must decide again.
-    pub(super) async fn append(
+    async fn append(
         &mut self,
         app: &Service,
         kind: BookingKind,
@@ -214,11 +216,8 @@ impl<'a> History<'a> {
         }
         driver::open_house(app, House::Transit, driver::currency(&state.terms.currency)?).await?;
         let (number, at_micros) = super::next_step(state, &self.bookings, app.clock.micros());
-        let amount_minor = saturating_i64(match kind {
-            BookingKind::Recovery => -repaid,
-            BookingKind::WriteOff => repaid,
-            _ => change,
-        });
+        let amount_minor =
+            saturating_i64(if kind == BookingKind::WriteOff { repaid } else { change });
         let booking = super::step(state, kind, (number, after), at_micros);
         let booking = Booking { amount_minor, request, value_date, ..booking };
         let transfers = postings::between(state, [&before, &after], booking.id, true)?;
@@ -233,8 +232,8 @@ impl<'a> History<'a> {
             return Ok(false);
         }
         tracing::info!(payment = %state.id, rail = booking.rail, ?kind, "booked a step of an external payment");
-        self.bookings.push(booking);
-        self.booked = after;
+        // The journal may have collected an instalment at once.
+        *self = Self::load(app, state).await?;
         Ok(true)
     }
 }
@@ -242,16 +241,7 @@ impl<'a> History<'a> {
 async fn create(call: Call, body: NewExternalPaymentStep) -> Result<ExternalPayment, Problem> {
     let (app, request) = (&*call.app, call.reference_or(body.reference.clone())?.0);
     let date = super::parse_value_date(app, body.value_date.as_deref())?;
-    let state = external::find_for(app, &call.by, &call.at).await?;
-    if state.is_from_member() {
-        let detail = "a payment from a member bank is final: the payee can pay it back";
-        return Err(Problem::conflict(detail));
-    }
-    if !is_adjustable(&state) {
-        return Err(Problem::conflict(
-            "only a payment that went through a rail and has ended has steps: resolve or refund this one",
-        ));
-    }
+    let state = find_adjustable(&call).await?;
     versioned::update(|| async {
         let mut history = History::load(app, &state).await?;
         if let Some(index) = history.bookings.iter().position(|it| it.request == Some(request)) {
@@ -265,6 +255,35 @@ async fn create(call: Call, body: NewExternalPaymentStep) -> Result<ExternalPaym
     .await?;
     reconciliation::recheck_cases(app, &state).await?;
     external::show(call).await
+}
+
+async fn find_adjustable(Call { app, by, at, .. }: &Call) -> Result<State, Problem> {
+    let state = external::find_for(app, by, at).await?;
+    if state.is_from_member() {
+        let detail = "a payment from a member bank is final: the payee can pay it back";
+        return Err(Problem::conflict(detail));
+    }
+    if !is_adjustable(&state) {
+        return Err(Problem::conflict(
+            "only a payment that went through a rail and has ended has steps: resolve or refund this one",
+        ));
+    }
+    Ok(state)
+}
+
+async fn preview(call: Call, body: NewExternalPaymentStep) -> Result<Vec<Effect>, Problem> {
+    let state = find_adjustable(&call).await?;
+    let before = History::load(&call.app, &state).await?.booked;
+    let change =
+        postings::customer_change(&state, &before, &decide_for_staff(&state, before, &body)?);
+    let (account, currency) =
+        (CustomerId(state.terms.account), driver::currency(&state.terms.currency)?);
+    let minor = u64::try_from(change.abs()).unwrap_or(u64::MAX);
+    Ok(vec![match body.kind {
+        BookingKind::WriteOff => EffectKind::Cancel.of(account, BANK, currency, before.owed_minor),
+        _ if change > 0 => EffectKind::Pay.of(PROVIDER, account, currency, minor),
+        _ => EffectKind::Collect.of(account, PROVIDER, currency, minor),
+    }])
 }
 
 /// Fails if the payment has had a step while the change request waited for approval. That may be the

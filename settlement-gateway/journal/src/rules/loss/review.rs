@@ -4,14 +4,14 @@ use super::is_provisional;
 use crate::bank::Bank;
 use crate::books::account::Account;
 use crate::books::transaction::{Key, Transaction};
-use crate::debt::{Debt, Decision, HoldReason};
+use crate::debt::{Decision, HoldReason, UnpaidEntry};
 use crate::limits::DISCLOSURE_SECONDS;
 use crate::output::Notification;
 use crate::payout::Payout;
 use crate::refusal::CloseCaseError;
 use crate::refusal::HandleError;
 use crate::state::event::Change;
-use crate::state::{Case, EntryStatus, GrantState};
+use crate::state::{Case, EntryState, EntryStatus, GrantState};
 use crate::work::Work;
 use alloc::vec::Vec;
 use hundi_ledger::id::{Hash, PublicKey, Serial};
@@ -26,8 +26,42 @@ impl Bank {
             && debts.iter().all(|it| it.outstanding().is_zero() || denied.contains(&it.entry))
     }
 
+    /// The entries that closing a review decides.
+    pub fn entries_for_review(&self, key: &PublicKey) -> Vec<Hash> {
+        let all = self.authors().get(key).into_iter().flat_map(|it| it.index.values().flatten());
+        let is_open = |id: &&Hash| match self.state.entries.get(id).map(|it| it.standing) {
+            Some(EntryStatus::Contested) => self.unpaid_entry(id).is_none(),
+            standing => standing.as_ref().is_some_and(is_provisional),
+        };
+        let unpaid = self.held_for_review(key).into_iter().map(|it| it.entry);
+        let paid = self.payouts_for_review(key).into_iter().map(|it| it.entry);
+        all.filter(is_open).copied().chain(unpaid).chain(paid).collect()
+    }
+
+    /// Whether the entry's payee also accepted a conflicting entry, as its own receipts show. An
+    /// honest payee refuses the second.
+    pub fn accepted_both(&self, key: &PublicKey, id: &Hash) -> bool {
+        let accepted = |entry: &&EntryState| !entry.refused && entry.freezes_epoch.is_some();
+        let payee = |entry: &EntryState| entry.opened.map(|opened| opened.payee());
+        let Some(entry) = self.state.entries.get(id).filter(accepted) else { return false };
+        let all = self.authors().get(key).into_iter().flat_map(|author| author.index.values());
+        let mut others = all.flatten().filter_map(|it| self.state.entries.get(it)).filter(accepted);
+        others.any(|other| payee(other) == payee(entry) && other.claim.contradicts(&entry.claim))
+    }
+
+    /// When the last claim period that concerns a review ends, unless it has.
+    pub fn claims_until(&self, key: &PublicKey) -> Option<u64> {
+        let (author, case) = self.state.authors.get(key).zip(self.state.cases.get(key))?;
+        let grants = author.grants.values().filter(|grant| is_about(case, grant) && !grant.ended);
+        let until = grants.map(|grant| {
+            let late = if grant.claims_ended { DISCLOSURE_SECONDS } else { 0 };
+            u64::from(grant.grant.claim_until).saturating_add(late)
+        });
+        until.max()
+    }
+
     /// The debts that closing a review charges.
-    fn held_for_review(&self, key: &PublicKey) -> Vec<Debt> {
+    fn held_for_review(&self, key: &PublicKey) -> Vec<UnpaidEntry> {
         let mut debts = self.state.debts_signed_by(key);
         debts.retain(|it| it.held.is_some_and(HoldReason::is_double_spend));
         debts
@@ -61,7 +95,7 @@ impl Work<'_> {
         // A late payment can follow the closing, and older releases could leave some contested.
         case.filter(|case| case.closed.is_none() || !open.is_empty() || !payouts.is_empty())
             .ok_or(CloseCaseError::NotOpen)?;
-        let until = self.claims_until(&key);
+        let until = self.bank.claims_until(&key);
         if let Some(until) = until.filter(|_| !self.bank.is_case_covered(&key, denied)) {
             return Err(CloseCaseError::TooEarly(until).into());
         }
@@ -95,21 +129,13 @@ impl Work<'_> {
         }
     }
 
-    /// When the last claim period that concerns a review ends, unless it has.
-    fn claims_until(&self, key: &PublicKey) -> Option<u64> {
-        let (author, case) = self.state().authors.get(key).zip(self.state().cases.get(key))?;
-        let grants = author.grants.values().filter(|grant| is_about(case, grant) && !grant.ended);
-        let until = grants.map(|grant| {
-            let late = if grant.claims_ended { DISCLOSURE_SECONDS } else { 0 };
-            u64::from(grant.grant.claim_until).saturating_add(late)
-        });
-        until.max()
-    }
-
     /// Charges a debt to the double spender, unless its payee took part.
-    fn charge_reviewed(&mut self, key: &PublicKey, debt: Debt) {
-        let decision =
-            if self.accepted_both(key, &debt.entry) { Decision::Deny } else { Decision::Charge };
+    fn charge_reviewed(&mut self, key: &PublicKey, debt: UnpaidEntry) {
+        let decision = if self.bank.accepted_both(key, &debt.entry) {
+            Decision::Deny
+        } else {
+            Decision::Charge
+        };
         // The record tells a rebuild which account paid.
         let fact = decision.fact(debt.entry, self.now.saturating_mul(1_000_000));
         if !self.has_record(fact.id) {
@@ -120,7 +146,7 @@ impl Work<'_> {
     }
 
     fn end_review(&mut self, key: PublicKey) {
-        if self.claims_until(&key).is_none() {
+        if self.bank.claims_until(&key).is_none() {
             self.release_reserves(&key);
         }
         self.record(Change::CaseClosed { author: key }, Vec::new());
@@ -131,11 +157,11 @@ impl Work<'_> {
     pub(super) fn release_reserves(&mut self, key: &PublicKey) {
         self.reviewed(key, is_provisional).into_iter().for_each(|id| self.confirm(id));
         for id in self.waiting(key) {
-            if self.bank.debt(&id).is_none() {
+            if self.bank.unpaid_entry(&id).is_none() {
                 self.decide_as(id, self.waiver(&id).unwrap_or(Outcome::RejectedUncovered));
             }
         }
-        self.late_payers.extend(self.state().authors.get(key).map(|it| it.customer));
+        self.debtors.extend(self.state().authors.get(key).map(|it| it.customer));
         self.left(key).into_iter().for_each(|it| self.return_rest(key, it));
     }
 

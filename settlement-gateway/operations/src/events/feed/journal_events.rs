@@ -4,7 +4,6 @@
 use super::cursor::Cursor;
 use super::{BROADCAST_ACCOUNT, RESTORED};
 use crate::reports::statements;
-use hundi_gateway_payments::accounts::cash_slips;
 use hundi_gateway_payments::accounts::device_owners::DeviceOwners;
 use hundi_gateway_payments::accounts::recovered::RecoveryHistory;
 use hundi_gateway_payments::accounts::trial_balance::saturating_i64;
@@ -21,6 +20,7 @@ use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_gateway_types::base::terminal_key;
 use hundi_gateway_types::dto::events::Posting;
 use hundi_journal::account::{Account, CustomerId};
+use hundi_journal::debt::first_correction;
 use hundi_journal::event::{Change, Event as JournalEvent};
 use hundi_journal::hold::{Ending, EscrowId};
 use hundi_journal::input::{Operation, OperationKind, is_part};
@@ -289,9 +289,7 @@ fn outcome_suffix(outcome: Outcome) -> &'static str {
 
 fn operation_event_type(Operation { kind, reference, .. }: &Operation) -> Option<&'static str> {
     Some(match kind {
-        _ if is_advance(reference) || cash_slips::first_correction(reference).is_some() => {
-            "cash.corrected"
-        }
+        _ if is_advance(reference) || first_correction(reference).is_some() => "cash.corrected",
         _ if is_part(reference) => "refund.settled",
         _ if lookup::sweep_kind(reference).is_some() => "rule.applied",
         // Money from savings is no sale. Its external payment has events of its own.

@@ -2,7 +2,6 @@
 
 use crate::dto::journal::Kind;
 use crate::reports::statements;
-use hundi_gateway_payments::accounts::cash_slips;
 use hundi_gateway_payments::accounts::device_owners::DeviceOwners;
 use hundi_gateway_payments::accounts::recovered::RecoveryHistory;
 use hundi_gateway_payments::accounts::tills::differences;
@@ -17,6 +16,7 @@ use hundi_gateway_types::base::general_ledger::GeneralLedger;
 use hundi_gateway_types::base::house::{is_house, is_settlement};
 use hundi_gateway_types::dto::bookings::BookingKind;
 use hundi_journal::account::{Account, CustomerId, Party};
+use hundi_journal::debt::first_correction;
 use hundi_journal::event::{Change, Event};
 use hundi_journal::hold::{Actor, EscrowId, Movement};
 use hundi_journal::input::{Operation, OperationKind, is_part};
@@ -197,7 +197,7 @@ impl RowContext {
         }
         let reference =
             if let Key::Operation(reference) = transaction.key() { Some(reference) } else { None };
-        let request = match reference.and_then(|it| cash_slips::first_correction(&it)) {
+        let request = match reference.and_then(|it| first_correction(&it)) {
             Some(_) => Operation::of(transaction)
                 .and_then(|it| self.corrections.get(&tills::correction_key(&it)).copied()),
             None => match event.change {
@@ -273,6 +273,7 @@ fn booking_kind(booking: &Booking, sides: &[Side]) -> Kind {
 
 fn kind(event: &Event, transaction: &Transaction, sides: &[Side], is_by_staff: bool) -> Kind {
     let reference = match event.cause(transaction) {
+        _ if event.sets_aside(transaction) => return Kind::Bank,
         Key::Settle(_)
             if matches!(event.change, Change::Paid { opened: EntryContent::Refund { .. }, .. }) =>
         {
@@ -300,9 +301,7 @@ fn kind(event: &Event, transaction: &Transaction, sides: &[Side], is_by_staff: b
         // Escrow movements are reported as internal to the bank, except for the payout to the payee
         // (above) and a refund by the payee.
         _ if out_of.is_some() || into.is_some() && !is_part(&reference) => Kind::Bank,
-        _ if is_advance(&reference) || cash_slips::first_correction(&reference).is_some() => {
-            Kind::Correction
-        }
+        _ if is_advance(&reference) || first_correction(&reference).is_some() => Kind::Correction,
         _ if is_part(&reference) => Kind::Refund,
         _ if lookup::sweep_kind(&reference).is_some() => Kind::Rule,
         Some(OperationKind::Fund(_) | OperationKind::Withdraw(_)) if is_settlement(&reference) => {

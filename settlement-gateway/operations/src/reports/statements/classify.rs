@@ -22,6 +22,7 @@ use hundi_journal::movements::{Movement, Period};
 use hundi_journal::past::{EventHistory, Topic};
 use hundi_journal::transaction::Key;
 use hundi_ledger::id::{Hash, NetworkId};
+use hundi_ledger::record::checkpoint::Outcome;
 use hundi_statement::{Kind, Language};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
@@ -75,11 +76,10 @@ pub(crate) async fn read(
     });
     let (mut period, later) = read.await?;
     app.domain::<LaterEventsCache>().insert(own, to, later);
-    let offline_ids = super::payments::regroup(app, own, &mut period).await?;
+    super::payments::regroup(app, own, &mut period).await?;
     let read = app.with_journal(move |journal| {
         let mut classifier = Classifier { own, past, network, escrows: BTreeMap::new() };
-        let lines = period.movements.iter().zip(offline_ids);
-        let classes = Vec::from_iter(lines.map(|(it, id)| classifier.classify(it, id)));
+        let classes = Vec::from_iter(period.movements.iter().map(|it| classifier.classify(it)));
         journal.sound().map(|()| (period, classes))
     });
     let (period, mut classes) = read.await?;
@@ -151,9 +151,18 @@ struct Classifier {
 }
 
 impl Classifier {
-    fn classify(&mut self, movement: &Movement, offline_id: Option<Hash>) -> Class {
+    fn is_settled(&self, key: Key) -> bool {
+        let Key::Settle(id) = key else { return false };
+        self.past
+            .entry(&self.network, &id)
+            .is_some_and(|it| it.standing.outcome() == Some(Outcome::Settled))
+    }
+
+    fn classify(&mut self, movement: &Movement) -> Class {
         let (kind, is_credit) = (StatementContext::default().kind(movement), movement.change > 0);
         let flow = match kind {
+            _ if movement.is_set_aside && self.is_settled(movement.key) => Flow::Spending,
+            _ if movement.is_set_aside => Flow::Held,
             Kind::Counter => Flow::Cash,
             Kind::Sweep | Kind::TopUp => Flow::Internal,
             Kind::Correction => Flow::Other,
@@ -163,7 +172,7 @@ impl Classifier {
         // The customer is not their own counterparty. That would otherwise happen for money
         // released after review, which comes from their own pending account.
         let party = movement.other.as_ref().and_then(customer).filter(|it| *it != self.own);
-        let payment = offline_id.map_or_else(|| id(&movement.key), |it| it.to_string());
+        let payment = movement.about.map_or_else(|| id(&movement.key), |it| it.to_string());
         let class = Class { flow, party, payment, is_reimbursement: false };
         let (Some(escrow), Key::Operation(reference)) =
             (party.as_ref().and_then(EscrowId::of), movement.key)

@@ -131,7 +131,7 @@ pub(super) async fn decline(app: &Service, id: &str) -> Result<Option<OrderRespo
         let owed = app.bank.ask(move |bank| {
             let is_signed =
                 |id: &Hash| bank.entry(id).is_some_and(|it| it.header.header.author.key == author);
-            bank.debts().map(|debt| debt.entry).filter(is_signed).collect()
+            bank.unpaid_entries().map(|debt| debt.entry).filter(is_signed).collect()
         });
         app.bank.handle(vec![Input::CloseCase { author, denied: owed.await? }]).await?;
         signed.is_declined = true;

@@ -4,7 +4,7 @@
 use super::PaymentFilter;
 use crate::accounts::manage::devices;
 use crate::view::cleared::{self, Cleared};
-use crate::view::{Source, Transfer, offline};
+use crate::view::{Source, Transfer};
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::posting::lookup;
@@ -13,6 +13,7 @@ use hundi_journal::bank::Bank;
 use hundi_journal::event::Event;
 use hundi_journal::input::{Operation, is_part};
 use hundi_journal::past::EventHistory;
+use hundi_journal::sale::Sales;
 use hundi_journal::transaction::{Key, Transaction};
 use hundi_ledger::id::{AuthorId, BankNumber, NetworkId};
 use hundi_ledger::money::Currency;
@@ -46,8 +47,15 @@ pub(super) async fn read(
     wanted: PaymentFilter,
     limit: usize,
 ) -> Result<(Vec<Item>, Option<u64>), Problem> {
-    let PaymentFilter { amount_minor, is_out, only_refunds, only_credited, only_transfers, .. } =
-        wanted;
+    let PaymentFilter {
+        amount_minor,
+        is_out,
+        only_refunds,
+        only_credited,
+        only_transfers,
+        whole,
+        ..
+    } = wanted;
     let (from, to) = (wanted.from.unwrap_or(0), wanted.to.unwrap_or(u64::MAX));
     let before = wanted.after.unwrap_or(u64::MAX);
     let snapshot = move |bank: &Bank| {
@@ -64,9 +72,13 @@ pub(super) async fn read(
             devices: devices(bank, &account),
             uncredited: uncredited.collect(),
         };
-        (bank.payments(account, before), history)
+        (
+            bank.payments(account, before),
+            bank.sales(history.devices.iter().map(|it| it.key)),
+            history,
+        )
     };
-    let (mut events, history) = app.bank.ask(snapshot).await?;
+    let (mut events, mut sales, history) = app.bank.ask(snapshot).await?;
     app.with_journal(move |journal| {
         let mut uncredited = history.uncredited(before).into_iter().peekable();
         let events = std::iter::from_fn(|| events.next_event());
@@ -83,10 +95,13 @@ pub(super) async fn read(
             let newest = posted.peek().map(|it| it.event);
             uncredited.next_if(|it| Some(it.event) > newest).or_else(|| posted.next())
         });
-        let is_wanted = |it: &Item| {
+        let mut is_wanted = |it: &Item| {
             it.at >= from
                 && it.at <= to
-                && amount_minor.is_none_or(|minor| it.source.amount_minor() == minor)
+                && amount_minor.is_none_or(|minor| {
+                    !whole && it.source.amount_minor() == minor
+                        || history.total_minor(&mut sales, &it.source, minor) == Some(minor)
+                })
                 && is_out.is_none_or(|is_out| it.is_out == is_out)
                 && (!only_transfers || matches!(it.source, Source::Transfer(_)))
                 && (!only_refunds || history.is_refund(&it.source))
@@ -98,7 +113,7 @@ pub(super) async fn read(
             if next.is_some_and(|last| last != event) {
                 break;
             }
-            found.extend(Some(item).filter(is_wanted));
+            found.extend(Some(item).filter(&mut is_wanted));
             if found.len() == limit || only_refunds && searched >= REFUND_SEARCH_MAX {
                 next = Some(event);
             }
@@ -162,9 +177,18 @@ impl History {
         items
     }
 
+    /// Returns the total of a line's whole payment, unless the line alone exceeds `max_minor`.
+    fn total_minor(&self, sales: &mut Sales, source: &Source, max_minor: u64) -> Option<u64> {
+        (source.amount_minor() <= max_minor).then(|| match source {
+            Source::Entry(entry) => sales.of(entry).total().minor(),
+            Source::Cleared(it) => it.parts(&self.past, &self.network).iter().map(|it| it.1).sum(),
+            _ => source.amount_minor(),
+        })
+    }
+
     fn is_refund(&self, source: &Source) -> bool {
         match source {
-            Source::Entry(entry) => offline::original(entry).is_some(),
+            Source::Entry(entry) => entry.refund_of().is_some(),
             Source::Transfer(transfer) => is_part(&transfer.reference),
             Source::Cleared(it) => it.refund_of(&self.past, &self.network).is_some(),
             Source::Clearing { .. } => false,

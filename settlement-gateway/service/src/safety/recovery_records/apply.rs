@@ -69,6 +69,7 @@ impl Fact {
             | Self::BankWrittenOff { .. }
             | Self::CoreLink(_)
             | Self::PullCounted { .. }
+            | Self::Claimed { .. }
             | Self::Toggled { .. } => false,
         }
     }
@@ -127,6 +128,7 @@ impl Fact {
             | Self::InterbankOutcome(_)
             | Self::BankWrittenOff { .. }
             | Self::PullCounted { .. }
+            | Self::Claimed { .. }
             | Self::ItemisedFrom { .. } => Vec::new(),
             Self::CoreLink(ref link) => link.store_stmts()?,
             Self::Membership { bank, is_listed } => {

@@ -15,7 +15,11 @@ use hundi_gateway_types::base::interbank;
 use hundi_gateway_types::dto::bookings::BookingKind;
 use hundi_gateway_types::dto::external::Status;
 use hundi_journal::account::CustomerId;
+use hundi_journal::debt::{Cause, Receivable};
 use hundi_journal::event::Event;
+use hundi_journal::fact::Fact;
+use hundi_ledger::codec;
+use hundi_ledger::money::{Amount, Currency};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -25,8 +29,7 @@ pub const BOOKINGS: Collection<Booking> = Collection::of("booking");
 /// The bookings that belong to no payment, keyed by [`Booking::cursor`], with the rail's `provider`
 /// account as the secondary key.
 pub const ACCOUNT_BOOKINGS: Collection<Booking> = Collection::of("account booking");
-/// The newest booking of each payment on which the customer owes money, keyed by payment ID, with
-/// [`debtor_key`] as the secondary key.
+/// The newest booking of each payment on which the customer owes money, keyed by payment ID.
 pub const RECEIVABLES: Collection<Booking> = Collection::of("receivable");
 /// The event number and value date of each booking that has one, keyed by the event's time and number.
 const BACK_VALUED: Collection<(u64, String)> = Collection::of("back-valued booking");
@@ -129,12 +132,6 @@ impl Booked {
     }
 }
 
-/// Returns the secondary key of an account's receivables. It is not the account's ID, because erasing
-/// a customer deletes the rows under that.
-pub fn debtor_key(account: &[u8; 16]) -> [u8; 16] {
-    account.map(|byte| !byte)
-}
-
 /// Returns the events from the Unix time `since` on whose booking has a value date up to `last_day`.
 /// A restore may have replaced some, so the caller must check them against the journal.
 pub fn back_valued(
@@ -147,6 +144,41 @@ pub fn back_valued(
 }
 
 impl Booking {
+    /// Returns what the customer owes after this step, for the journal to collect.
+    pub fn receivable(&self, currency: Currency) -> Option<Receivable> {
+        let PaymentStep { payment, account, number, after } = self.step?;
+        Some(Receivable {
+            cause: Cause::Chargeback(payment.0),
+            debtor: CustomerId(account),
+            currency,
+            owed: Amount::new(after.owed_minor).ok()?,
+            collected: Amount::ZERO,
+            next: number + 1,
+            credit: Some(GeneralLedger::Receivable.account(&self.rail)),
+            context: codec::encode(self),
+        })
+    }
+
+    /// Reads an instalment that the journal has collected as the payment's next step.
+    pub fn of_instalment(fact: &Fact) -> Option<Self> {
+        let paid =
+            Receivable::instalment(fact).filter(|it| matches!(it.cause, Cause::Chargeback(_)))?;
+        let cause = Self::try_from_slice(&paid.context).ok()?;
+        let (step, number) = (cause.step?, paid.next.checked_sub(1)?);
+        let after = Booked { owed_minor: paid.owed.minor(), ..step.after };
+        Some(Self {
+            id: BookingId(fact.id),
+            // The journal counts whole seconds, and no two steps may have the same time.
+            at_micros: fact.at_micros.max(cause.at_micros) + u64::from(number),
+            kind: BookingKind::Recovery,
+            amount_minor: -paid.collected.minor().cast_signed(),
+            request: None,
+            step: Some(PaymentStep { number, after, ..step }),
+            value_date: None,
+            ..cause
+        })
+    }
+
     pub fn cursor(&self) -> Vec<u8> {
         [&self.at_micros.to_be_bytes()[..], &self.id.0].concat()
     }
@@ -176,7 +208,7 @@ impl Booking {
         };
         all.push(RECEIVABLES.forgetting(&payment.0));
         if after.owed_minor > 0 {
-            all.push(RECEIVABLES.adding(&payment.0, Some(debtor_key(&account)), self)?);
+            all.push(RECEIVABLES.adding(&payment.0, None, self)?);
         }
         let kind = match self.kind {
             BookingKind::Reversal => "external_payment.reversed",

@@ -19,7 +19,7 @@ struct Migration {
 }
 
 /// All journal migrations, in order.
-const MIGRATIONS: [Migration; 13] = [
+const MIGRATIONS: [Migration; 14] = [
     Migration { number: 1, serves: 1, sql: include_str!("0001-journal.sql") },
     // Later journal formats change no table. These empty migrations provide a schema version to
     // require once a format is activated, which locks out older gateways.
@@ -35,12 +35,13 @@ const MIGRATIONS: [Migration; 13] = [
     Migration { number: 11, serves: 1, sql: "" },
     Migration { number: 12, serves: 1, sql: "" },
     Migration { number: 13, serves: 1, sql: "" },
+    Migration { number: 14, serves: 1, sql: "" },
 ];
 
 /// The minimum schema version that this gateway needs.
 const REQUIRED: i64 = 1;
 /// The schema version that introduced support for each journal format, starting at format 1.
-const FORMATS: [i64; SUPPORTED as usize] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13];
+const FORMATS: [i64; SUPPORTED as usize] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14];
 
 /// The latest schema version that this release knows.
 const NEWEST: i64 = MIGRATIONS[MIGRATIONS.len() - 1].number;
