@@ -70,7 +70,8 @@ export function DecideDebt({ of }) {
 }
 
 /** @param {{ of: Debt }} props */
-export const DebtLine = ({ of }) => html`<div><a href=${to(["payments", of.id])}>${money(of.amount_minor, of.currency)}, ${parties(of)}</a> <span class="soft">${debtState(of)}</span></div>`;
+export const DebtLine = ({ of }) => html`<div><a href=${to(["payments", of.id])}>${money(of.amount_minor, of.currency)}, ${parties(of)}</a>
+  <div class="soft">${of.owed_minor + of.set_aside_minor < of.amount_minor && `${say("debt-left", { sum: unpaid(of) })}. `}${debtState(of)}</div></div>`;
 
 /** @param {{ id: string }} props */
 function NamedDebt({ id }) {

@@ -17,7 +17,7 @@ import { useSending } from "/login/drafts.js";
 const PAUSE_MS = 150;
 
 /** Whether a request would wait for a colleague, what it would do, and why it would fail, as far as the gateway knows. */
-function useCheck(request) {
+export function useCheck(request) {
   const [checked, setChecked] = useState({});
   useEffect(() => {
     let isWanted = true;

@@ -4,7 +4,7 @@ import { html } from "/page/vendor/preact.js";
 import { has, say } from "/desk/words.js";
 
 /** The marks of the wallet, so that staff and caller speak of the same. */
-const MARKS = { settled: ["●●●", "sure"], submitted: ["◔", "wait"], header_only: ["◔", "wait"], contested: ["!", "wait"], provisional: ["!", "wait"], held: ["◔", "wait"], owed: ["!", "wait"], owed_held: ["!", "wait"] };
+const MARKS = { settled: ["●●●", "sure"], submitted: ["◔", "wait"], header_only: ["◔", "wait"], contested: ["!", "wait"], provisional: ["!", "wait"], held: ["◔", "wait"], owed: ["!", "wait"], owed_held: ["!", "wait"], owed_back: ["!", "wait"] };
 
 /** Whether a review decides it. */
 export const isReviewed = (standing) => standing === "contested" || standing === "provisional";
@@ -13,7 +13,7 @@ export const isReviewed = (standing) => standing === "contested" || standing ===
 export const reviewed = (state) => (state === "held" ? state : state && state !== "released" ? "unreleased" : undefined);
 
 /** The standing of an offline payment. One that staff have denied has the outcome of any other that no limit covers. */
-export const standingOf = ({ standing, status_reason: reason }) => (reason === "declined" && standing.startsWith("rejected") ? "rejected_denied" : standing);
+export const standingOf = ({ standing, status_reason: reason }) => (reason === "declined" && standing.startsWith("rejected") ? "rejected_denied" : reason === "debt" && standing === "contested" ? "owed" : standing);
 
 /** Whether something is still to come. */
 export const isOpen = (standing) => standing !== "settled" && standing in MARKS;

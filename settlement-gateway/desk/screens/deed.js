@@ -20,6 +20,7 @@ import { Reason } from "/desk/reason.js";
 import { Again, Answer } from "/desk/result.js";
 import { Age } from "/desk/screens/deeds.js";
 import { Difference } from "/desk/screens/tills.js";
+import { useCheck } from "/desk/send.js";
 import { Twin, useTwin } from "/desk/slips.js";
 import { say } from "/desk/words.js";
 
@@ -54,6 +55,7 @@ function Whole({ deed, me, changed }) {
   return html`<div class="beside"><div>
       <${Parts} kind=${kind} parts=${{ account: owner?.account, ...parts }} owner=${owner} usual=${deed.currency} />
       <${Effects} of=${deed.effects} status=${deed.status} />
+      ${deed.status === "waits" && deed.effects?.length > 0 && html`<${Outdated} deed=${deed} />`}
       ${kind === "tills-close" && deed.answer && html`<p><${Difference} till=${deed.answer} /></p>`}
       ${(parts.program ?? parts.webhook) && programOf(deed) && html`<p><b>${programOf(deed)}</b></p>`}
       ${doubted && html`<p class="note doubt">${doubted.text}</p>`}
@@ -74,6 +76,13 @@ function Whole({ deed, me, changed }) {
     ${isReview && html`<${Evidence} author=${parts.author} denied=${parts.denied} />${decision}`}
     <details><summary class="small">${say("in-detail")}</summary>
       <${Facts} of=${[[say("number"), html`<${Exact} text=${deed.id} />`], [say("request"), html`<${Exact} text=${`POST ${deed.path} ${JSON.stringify(deed.body)}`} />`]]} /></details>`;
+}
+
+/** Warns that an approval would be refused, because it would no longer do what it shows. */
+function Outdated({ deed }) {
+  const { effects, problem } = useCheck({ path: deed.path, body: deed.body });
+  const isOutdated = problem || (effects && JSON.stringify(effects) !== JSON.stringify(deed.effects));
+  return isOutdated ? html`<p class="note doubt">${say("effects-outdated")} ${problem?.detail}</p>` : null;
 }
 
 /** Whoever has asked for something by mistake keeps no colleague busy with it. */

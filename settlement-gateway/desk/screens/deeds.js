@@ -29,12 +29,14 @@ const STATES = ["waits", "done", "refused", "declined", "unclear"];
 /** A deed in a few words: what, how much, and whose. */
 function Short({ deed, about }) {
   const { kind, parts } = understand(deed);
-  const currency = deed.currency ?? parts.currency;
-  const minor = withTotal(parts).total_minor ?? parts[SUMS.find((name) => parts[name] > 0) ?? Object.keys(parts).find(isSum)];
+  const [effect] = kind?.startsWith("debts-") ? deed.effects ?? [] : [];
+  const currency = effect?.currency ?? deed.currency ?? parts.currency;
+  const alike = effect && deed.effects.filter((it) => it.type === effect.type && it.currency === currency);
+  const minor = alike?.reduce((sum, it) => sum + it.amount_minor, 0) ?? withTotal(parts).total_minor ?? parts[SUMS.find((name) => parts[name] > 0) ?? Object.keys(parts).find(isSum)];
   const external = parts.external && html`<${ResolutionLine} id=${parts.external} outcome=${parts.outcome} type=${parts.type} />`;
   const booking = kind === "rail-booking" ? `${parts.rail}: ${say(`type-${parts.type}`)}` : undefined;
   const interbank = parts.settlement ? html`<${SettlementLine} id=${parts.settlement} />` : parts.member && html`<${MemberName} bank=${parts.member} />`;
-  const whose = external ?? interbank ?? booking ?? (about && (deed.account ?? parts.holder) === about ? "" : (deed.name ?? parts.name ?? programOf(deed) ?? parts.login ?? parts.date ?? parts.rail ?? parts.plugin ?? (parts.way && `${say(`way-${parts.way}`)}: ${say(`group-${parts.group ?? "everybody"}`)}`) ?? (parts.holder && html`<${HolderName} holder=${parts.holder} />`)));
+  const whose = effect?.from_name ?? effect?.to_name ?? external ?? interbank ?? booking ?? (about && (deed.account ?? parts.holder) === about ? "" : (deed.name ?? parts.name ?? programOf(deed) ?? parts.login ?? parts.date ?? parts.rail ?? parts.plugin ?? (parts.way && `${say(`way-${parts.way}`)}: ${say(`group-${parts.group ?? "everybody"}`)}`) ?? (parts.holder && html`<${HolderName} holder=${parts.holder} />`)));
   return html`<b>${deedName(kind, deed.path)}</b> ${minor !== undefined && currency && html`<span class="sum">${money(minor, currency)}</span> `}${whose}`;
 }
 

@@ -78,7 +78,7 @@ function Signed({ place }) {
 }
 
 /** What is owed for a sale that has settled, and the decisions on it. */
-const StillOwed = ({ of }) => of && html`<p>${say(isRefused(of) ? "next-owed-back" : "next-paid-out", { unpaid: unpaid(of), why: debtState(of) })}</p><${DecideDebt} of=${of} />`;
+const StillOwed = ({ of }) => of && html`<p>${say(isRefused(of) ? "next-owed-back" : of.hold_reason ? "next-paid-out-held" : "next-paid-out", { unpaid: unpaid(of), why: debtState(of) })}</p><${DecideDebt} of=${of} />`;
 
 /** The facts of the whole payment, if `paid` is one of several parts or is only partly paid. */
 const wholeFacts = (paid) => (paid?.legs ? [
@@ -106,15 +106,14 @@ function Cleared({ paid, debt }) {
 function Answer({ entry, whole, owed, device, payer, payee, caller }) {
   const debt = owed?.cause === "unpaid_sale" && owed;
   const isMissing = entry.standing === "settled" && whole?.pending_minor > 0 && whole.legs?.some((it) => !it.id);
-  const standing = debt ? (debt.hold_reason ? "owed_held" : "owed") : isMissing ? "header_only" : standingOf({ ...whole, standing: entry.standing });
+  const back = owed && isRefused(owed) && (owed.hold_reason ? "refused_held" : "refused");
+  const standing = back ? (owed.hold_reason ? "owed_held" : "owed_back") : debt ? (debt.hold_reason ? "owed_held" : "owed") : isMissing ? "header_only" : standingOf({ ...whole, standing: entry.standing });
   const until = device.grants.find(({ serial }) => serial === entry.serial)?.claim_until;
   const names = { payer: payer?.name ?? say("the-payer"), payee: payee?.name ?? say("the-payee") };
   const parts = { ...names, unpaid: debt && unpaid(debt), why: debt && debtState(debt), day: until ? weekday(dateOf(until)) : say("end-of-claims"), last: until ? weekday(dateOf(until + RECEIPTS_S)) : say("end-of-claims") };
   const isAway = standing === "settled" && !payee;
-  // The bank had paid before it heard that the payee's phone has refused it.
-  const isOdd = entry.refused && standing === "settled";
   const isReturned = entry.refused && standing === "returned";
-  const case_ = isOdd ? "refused" : isAway ? "away" : isReturned ? "returned_refused" : standing;
+  const case_ = back || (isAway ? "away" : isReturned ? "returned_refused" : standing);
   const card = (side, account) => html`<section class="card tell"><h2>${say("tell", { name: names[side] })}</h2><p>${told(`tell-${side}`, case_, parts)}</p>
     ${account && html`<p><a href=${to(["customers", account])}>${say("open-account", { name: names[side] })}</a></p>`}</section>`;
   const cards = [card("payer", payer?.account), card("payee", payee?.account)];
@@ -125,14 +124,14 @@ function Answer({ entry, whole, owed, device, payer, payee, caller }) {
     <p class="lead">${told("where", case_, parts)}</p>
     <div class="pair">${isPayee ? cards.reverse() : cards}</div>
     ${!debt && html`<${OnPhones} entry=${entry} />`}
-    <section class="card"><h2>${say("comes-next")}</h2><p>${told("next", case_, parts)}</p>
+    <section class="card"><h2>${say("comes-next")}</h2>${owed?.cause !== "payout" && html`<p>${told("next", case_, parts)}</p>`}
       ${debt ? html`<${DecideDebt} of=${debt} />` : html`<${StillOwed} of=${owed} />`}
       ${isReviewed(standing) && html`<p><${Do} href=${to(["reviews", entry.author])}>${say("the-review")}</${Do}></p>`}</section>
     <${Facts} of=${[
       [say("from"), payer ? html`<${Customer} account=${payer.account} />` : names.payer],
       [say("to"), payee ? html`<${Customer} account=${payee.account} />` : names.payee],
       [say("signed"), html`<${Moment} at=${entry.created_at} />`],
-      ...wholeFacts(whole),
+      ...wholeFacts(!back && whole),
       [say("claims-until"), isOpen(standing) && until && html`<${Moment} at=${until} />`],
       [say("refunded"), refunded > 0 && money(refunded, device.currency)],
       [say("original"), entry.original && html`<a href=${to(["payments", entry.original])}>${say("the-original")}</a>`],

@@ -107,7 +107,7 @@ pub(super) fn format_status(debt: &PaymentDebt) -> String {
     let (unpaid, whole) = (money(debt.owed_minor + debt.set_aside_minor), money(debt.amount_minor));
     let mut shown = match debt.paid_by {
         Some(_) => format!("{unpaid} of {whole} owed to the bank, {state}"),
-        None if is_refused => format!("{unpaid} of {whole} refused and owed back, {state}"),
+        None if is_refused => format!("{unpaid} of {whole} refused, {state}"),
         None => format!("{unpaid} of {whole} unpaid, {state}"),
     };
     if debt.set_aside_minor > 0 {

@@ -60,7 +60,7 @@ pub(super) fn show(client: &Client, id: &str) -> Result<Report, Failure> {
         shown += &describe_whole(booked, currency);
     }
     if let Ok(debt) = client.get(&format!("/v1/debts/{id}")) {
-        shown += &format!("owed     {}\n", super::debts::format_status(&debt));
+        shown += &format!("debt\n  {}\n", super::debts::format_status(&debt));
     }
     if entry.refused {
         shown += "the payee's phone has refused it\n";

@@ -81,7 +81,7 @@ fn approval_does_what_its_checker_saw_or_nothing() {
             )
         };
         submit(bank, &parts[1..]);
-        let early = ask("Only the second part is here");
+        let early = ask("She confirmed it");
         assert_eq!(effects(&early), ["collect Asha Ravi 10"]);
         submit(bank, &parts[..1]);
         assert_eq!(agree(&checker, &early).1["problem"]["code"], "changed-meanwhile");
@@ -98,7 +98,9 @@ fn approval_does_what_its_checker_saw_or_nothing() {
             bank.read("/v1/debts")["debts"][0]["actions"],
             json!(["charge", "pay", "deny", "write-off"])
         );
-        let decided = agree(&checker, &ask("Both parts are here")).1;
+        let again = ask("She confirmed it");
+        assert!(again["id"] != early["id"] && again["second"].is_null(), "{again}");
+        let decided = agree(&checker, &again).1;
         assert_eq!(
             (effects(&decided), &decided["status"]),
             (vec!["collect Asha Ravi 510".to_owned()], &json!("done"))
@@ -123,6 +125,8 @@ fn refused_sale_is_a_debt_that_blocks_closing() {
         let shown =
             ["cause", "name", "payee_name", "owed_minor", "actions"].map(|it| column(queue, it));
         assert_eq!(json!(shown), json!([["refused_sale"], ["Ravi"], ["Asha"], [300], [[]]]));
+        let listed = bank.read(&format!("/v1/accounts/{his}/payments?whole=true"));
+        assert_eq!(column(&listed["payments"], "standing"), json!(["owed_back"]));
         assert_eq!(bank.post(&format!("/v1/accounts/{his}/close"), &json!({})).0, 409);
         bank.ok(&format!("/v1/accounts/{his}/fund"), &json!({ "amount_minor": 305 }));
         assert_eq!((balance(bank, &his), &bank.read("/v1/debts")["debts"]), (5, &json!([])));

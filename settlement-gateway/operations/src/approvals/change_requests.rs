@@ -234,12 +234,22 @@ async fn submit(
     let is_valid_body =
         app.find_change(&request.path).is_some_and(|(command, _)| command.accepts_body(body));
     let stored = app.with_db(move |db| {
-        change_requests::add_once(db, &new, adjacent_ids, DEDUP_WINDOW_SECONDS * 1_000_000)
+        let (mut new, mut beside) = (new, adjacent_ids);
+        loop {
+            let stored =
+                change_requests::add_once(db, &new, beside, DEDUP_WINDOW_SECONDS * 1_000_000)?;
+            if stored.state != RequestState::Refused || stored.colleague.is_empty() {
+                return Ok((stored == new, stored));
+            }
+            // An approval that failed stays in the audit log, and does not carry over.
+            let hash = blake3::derive_key("hundi 2027 repeated change request", &stored.id);
+            new.id = std::array::from_fn(|at| hash[at]);
+            beside = [new.id; 2];
+        }
     });
-    let stored = stored.await?;
+    let (is_new, stored) = stored.await?;
     // A rejected request had no effect, so it can be resubmitted once the cause is fixed.
-    let is_new = stored == request || stored.state == RequestState::Refused;
-    if !is_new {
+    if !is_new && stored.state != RequestState::Refused {
         return render_one(&app, &principal, stored).await;
     }
     let waits = match waits {

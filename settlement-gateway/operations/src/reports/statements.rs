@@ -398,22 +398,29 @@ impl StatementContext {
     /// encrypted and unavailable here. If a delegate made the payment, online or offline, the memo
     /// starts with their name.
     fn memo(&self, movement: &Movement) -> String {
-        if movement.is_set_aside {
-            return set_aside_memo(movement, self.language).to_owned();
+        let is_payout = movement.about.is_some() && matches!(movement.key, Key::Operation(_));
+        if movement.is_set_aside || is_payout {
+            return debt_memo(movement, self.language).to_owned();
         }
         reference(movement).and_then(|it| self.memos.get(&it)).cloned().unwrap_or_default()
     }
 }
 
-fn set_aside_memo(movement: &Movement, language: Language) -> &'static str {
+/// Explains a line that sets money aside for a sale, or moves it to or from the bank for one.
+fn debt_memo(movement: &Movement, language: Language) -> &'static str {
     let is_refused = matches!(movement.key, Key::Return(_));
-    match (language, movement.change < 0, is_refused) {
-        (Language::En, true, false) => "Set aside for an unpaid sale",
-        (Language::En, true, true) => "Set aside to return a refused sale",
-        (Language::En, false, _) => "No longer set aside",
-        (Language::Hi, true, false) => "बकाया बिक्री के लिए अलग रखा गया",
-        (Language::Hi, true, true) => "अस्वीकार की गई बिक्री लौटाने के लिए अलग रखा गया",
-        (Language::Hi, false, _) => "अलग रखी राशि वापस",
+    let [english, hindi] = match (movement.is_set_aside, movement.change < 0) {
+        (true, true) if is_refused => {
+            ["Set aside to return a refused sale", "अस्वीकार की गई बिक्री लौटाने के लिए अलग रखा गया"]
+        }
+        (true, true) => ["Set aside for an unpaid sale", "बकाया बिक्री के लिए अलग रखा गया"],
+        (true, false) => ["No longer set aside", "अलग रखी राशि वापस"],
+        (false, true) => ["To the bank, for an unpaid sale", "बकाया बिक्री के लिए बैंक को"],
+        (false, false) => ["From the bank, for an unpaid sale", "बकाया बिक्री के लिए बैंक से"],
+    };
+    match language {
+        Language::En => english,
+        Language::Hi => hindi,
     }
 }
 

@@ -163,9 +163,12 @@ fn plan_closing(bank: &Bank, key: PublicKey, named: &[Hash], clock: u64) -> Resu
         let (kind, to, amount) = match bank.debt(Cause::Payout(*id)) {
             Some(payout) => (EffectKind::Collect, BANK.to_owned(), payout.unpaid()),
             None => {
-                let is_denied = denied.contains(id) || bank.accepted_both(&key, id);
-                let (entry, kind) =
-                    (entry?, if is_denied { EffectKind::Cancel } else { EffectKind::Collect });
+                let entry = entry?;
+                let kind = match entry.standing {
+                    _ if denied.contains(id) || bank.accepted_both(&key, id) => EffectKind::Cancel,
+                    EntryStatus::Provisional { .. } => EffectKind::Confirm,
+                    _ => EffectKind::Collect,
+                };
                 (kind, party_id(bank.party(&entry.opened?.payee())), entry.sum())
             }
         };

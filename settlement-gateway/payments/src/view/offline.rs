@@ -31,10 +31,12 @@ pub(crate) fn standing_name(standing: &EntryStatus) -> &'static str {
     }
 }
 
-/// Returns a whole sale's `standing`: that of its first part which is not settled.
+/// Returns a whole sale's `standing`: that of its first part which is not settled, or `owed_back` while
+/// its payee has yet to return a refused part.
 fn standing(sale: &Sale) -> &'static str {
     let unsettled = sale.parts().iter().find(|it| it.standing.outcome() != Some(Outcome::Settled));
     match unsettled {
+        _ if sale.parts().iter().any(|it| it.return_due) => "owed_back",
         None if !sale.missing().is_zero() => "submitted",
         _ => standing_name(&unsettled.unwrap_or(sale.first()).standing),
     }

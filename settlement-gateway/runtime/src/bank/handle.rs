@@ -188,7 +188,8 @@ impl BankHandle {
             let done = build(bank).and_then(|actions| {
                 (0_u64..).zip(actions).try_for_each(|(at, action)| {
                     let entropy = blake3::keyed_hash(&entropy, &at.to_le_bytes()).into();
-                    Ok(outputs.append(bank.act(now, entropy, action, keys)?))
+                    outputs.append(bank.act(now, entropy, action, keys)?);
+                    Ok(())
                 })
             });
             Ok((outputs, done))

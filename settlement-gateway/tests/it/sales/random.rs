@@ -84,8 +84,8 @@ impl Tally {
                     self.balances[shop] += owed;
                     taken_over.push(Debt { creditor: None, ..debt.clone() });
                     debt.owed = 0;
-                    let collected = (!debt.is_held).then_some(["collect", debtor, "bank"]);
-                    [["pay", "pool", creditor]].into_iter().chain(collected).collect()
+                    let owed = if debt.is_held { "hold" } else { "collect" };
+                    vec![["pay", "pool", creditor], [owed, debtor, "bank"]]
                 }
                 ("write-off", shop) => {
                     shop.into_iter().for_each(|it| self.balances[it] += owed);

@@ -17,6 +17,10 @@ pub enum EffectKind {
     Cancel,
     /// Money that was set aside or held goes back to `to`.
     Release,
+    /// `from` may have to pay `to`, which waits for another decision.
+    Hold,
+    /// `to` gets for good what has already been taken from `from`.
+    Confirm,
     /// A device or login gets access to the account `to`.
     Access,
 }

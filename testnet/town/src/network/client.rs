@@ -162,7 +162,7 @@ pub(super) fn render_status(status: &Value) -> String {
     let mut output = format!("{banks}\n{devices}\n");
     for it in list(&status["phones"]).iter().filter(|it| it["pending_minor"].as_u64() > Some(0)) {
         let (name, pending) = (text(&it["name"]), amount(&it["pending_minor"], status));
-        output += &format!("{name} has {pending} more pending, until the banks settle it.\n");
+        output += &format!("{name} has {pending} more pending, which cannot be spent yet.\n");
     }
     for it in list(&status["phones"]) {
         if let Some(skew) = it["skew_s"].as_i64().filter(|it| *it != 0) {

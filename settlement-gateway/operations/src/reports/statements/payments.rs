@@ -62,7 +62,7 @@ pub(super) async fn regroup(
     Ok(())
 }
 
-/// Whether two lines do the same to their parts of a payment. Instalments stay apart.
+/// Whether two lines do the same to their parts of a payment, within a minute. Instalments stay apart.
 fn is_alike(one: &Movement, other: &Movement) -> bool {
     let role = |it: &Movement| {
         let is_whole = matches!(
@@ -71,7 +71,7 @@ fn is_alike(one: &Movement, other: &Movement) -> bool {
         ) && (it.is_set_aside || !it.is_instalment());
         is_whole.then_some((it.is_set_aside, it.is_refund, it.change < 0))
     };
-    role(one).is_some() && role(one) == role(other)
+    role(one).is_some() && role(one) == role(other) && one.at.abs_diff(other.at) < 60
 }
 
 async fn read_sources(

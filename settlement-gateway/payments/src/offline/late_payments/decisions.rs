@@ -4,7 +4,7 @@
 use super::owed::{OwedSale, Part, party_id};
 use hundi_gateway_service::effects::Plan;
 use hundi_gateway_service::error::Problem;
-use hundi_gateway_types::dto::effects::EffectKind::{self, Cancel, Collect, Pay, Release};
+use hundi_gateway_types::dto::effects::EffectKind::{self, Cancel, Collect, Hold, Pay, Release};
 use hundi_gateway_types::dto::effects::{BANK, Effect, POOL, merged};
 use hundi_journal::account::Party;
 use hundi_journal::bank::Bank;
@@ -141,10 +141,9 @@ fn effects(bank: &Bank, part: &Part, resolution: Resolution) -> Vec<Effect> {
                 effect(Collect, payee, debtor, instalments),
             ]
         }
-        // Whether the payer of a held debt is liable stays undecided.
-        Resolution::Pay if part.held.is_some() => vec![effect(Pay, POOL, payee, advance)],
         Resolution::Pay => {
-            vec![effect(Pay, POOL, payee, advance), effect(Collect, debtor, BANK, advance)]
+            let owed = if part.held.is_some() { Hold } else { Collect };
+            vec![effect(Pay, POOL, payee, advance), effect(owed, debtor, BANK, advance)]
         }
         Resolution::WriteOff if is_payout => {
             vec![effect(Pay, POOL, BANK, unpaid), effect(Cancel, debtor, BANK, unpaid), release]
