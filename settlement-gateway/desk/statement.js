@@ -2,7 +2,7 @@
 
 import { html, useState } from "/page/vendor/preact.js";
 import { TAGS } from "/page/languages.js";
-import { at } from "/desk/address.js";
+import { at, to as linkTo } from "/desk/address.js";
 import { save } from "/desk/api.js";
 import { useData } from "/desk/data.js";
 import { Choose, Day, Filter } from "/desk/filter.js";
@@ -74,7 +74,8 @@ function Sheet({ account, sheet: { currency, opening_minor: opening, closing_min
   const total = (of) => days.reduce((all, day) => all + day[of], 0);
   const external = useExternalStatuses(account);
   const isUnpaid = (id) => external.has(id) && external.get(id) !== "succeeded";
-  const what = ({ payment, kind, other, memo, slip, by_bank: byBank, change_minor: minor }) => html`<span class="soft">${isUnpaid(payment) ? html`<${ExternalStatus} status=${external.get(payment)} />` : say(byBank ? "line-by-bank" : `line-${kind}-${minor < 0 ? "out" : "in"}`)}</span> ${[kind !== "counter" && other, memo, slip && say("slip-number", { slip })].filter(Boolean).join(" · ")}`;
+  const what = ({ payment, payment_id: sale, kind, other, memo, slip, by_bank: byBank, change_minor: minor }) => html`<span class="soft">${isUnpaid(payment) ? html`<${ExternalStatus} status=${external.get(payment)} />` : say(byBank ? "line-by-bank" : `line-${kind}-${minor < 0 ? "out" : "in"}`)}</span> ${[kind !== "counter" && other, memo, slip && say("slip-number", { slip })].filter(Boolean).join(" · ")}
+    ${sale && html` <a href=${linkTo(["payments", sale])}>${say("the-sale")}</a>`}`;
   const lineColumns = [
     { name: say("when"), show: (it) => `${shortDay(it.date)}, ${it.time.slice(0, 5)}`, by: (it) => `${it.date} ${it.time}` },
     { name: say("what"), kind: "main", show: what },

@@ -103,13 +103,11 @@ fn sale_refused_after_its_clearing_returns_from_the_other_bank() {
         for _ in 0..2 {
             sync(one, two);
         }
-        assert_eq!(two.gain(), 0);
-        assert_eq!(
-            one.story(&parts[0].id.to_string()),
-            json!(["failed", "refused", 1_200, 0, 0, 1_200])
-        );
+        assert_eq!([one.gain(), two.gain()], [1_200, 0], "her reserve had paid the sale");
         assert_eq!([totals(&one.customer), totals(&two.customer)], [[0, 0]; 2]);
         for bank in [&*one, &*two] {
+            let sale = bank.customer.api.read(&format!("/v1/payments/{}", parts[0].id));
+            assert_eq!(sale["total_returned_minor"], 1_200, "{sale}");
             assert_eq!(bank.staff.read("/v1/debts")["debts"], json!([]));
         }
     });

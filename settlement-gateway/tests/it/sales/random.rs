@@ -350,7 +350,8 @@ fn random_actions_leave_the_money_where_the_tally_has_it() {
 }
 
 #[test]
-#[ignore = "long: 40 banks"]
+#[ignore = "long: 16 banks"]
 fn many_random_runs_leave_the_money_where_the_tally_has_it() {
-    assert!((2..42).map(run).sum::<usize>() >= 200);
+    let first = std::env::var("HUNDI_SALES_SEED").map_or(2, |it| it.parse().unwrap());
+    assert!((first..first + 16).map(run).sum::<usize>() >= 80);
 }

@@ -89,7 +89,7 @@ fn migration_may_exceed_transaction_timeout() {
     let address = address(server.dir());
     let done =
         retry_with_short_timeout(2, |options| Postgres::migrate(&address, options, network().id()));
-    assert_eq!(done.unwrap(), [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13]);
+    assert_eq!(done.unwrap(), Vec::from_iter(1..=u32::from(hundi_journal::event::FORMAT)));
 }
 
 /// A read replica may lag behind, so the gateway must choose the writable server by default.

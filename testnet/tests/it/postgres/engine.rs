@@ -83,7 +83,7 @@ pub(super) fn server() -> (Server, Address) {
     let address = address(server.dir());
     assert_eq!(
         Postgres::migrate(&address, options(), network().id()).unwrap(),
-        [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13]
+        Vec::from_iter(1..=u32::from(hundi_journal::event::FORMAT))
     );
     (server, address)
 }
@@ -289,7 +289,7 @@ fn migrations_run_once_and_database_rejects_other_network_id() {
         let all: Vec<_> = (0..4).map(|_| scope.spawn(migrate)).collect();
         all.into_iter().map(|one| one.join().unwrap()).collect()
     });
-    assert_eq!(migrated.iter().sum::<usize>(), 13);
+    assert_eq!(migrated.iter().sum::<usize>(), usize::from(hundi_journal::event::FORMAT));
     open(network().id()).unwrap();
     assert!(matches!(open(NetworkId([9; 32])), Err(StoreError::OtherNetwork { .. })));
 }

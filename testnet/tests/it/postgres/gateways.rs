@@ -53,7 +53,9 @@ impl Bank {
         let a = bank.node("a").init_bank("Sahakari", &[]).unwrap();
         configure(&a.dir, SETTINGS).and_then(|()| copy_keys(&a.dir, &bank.dir("b"))).unwrap();
         let migrate = ["migrate", "--store", &url(bank.server.dir())];
-        for expected in [json!([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13]), json!([])] {
+        for expected in
+            [json!(Vec::from_iter(1..=u32::from(hundi_journal::event::FORMAT))), json!([])]
+        {
             assert_eq!(a.run(&migrate).unwrap()["migrations"], expected);
         }
         bank

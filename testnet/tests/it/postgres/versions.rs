@@ -38,9 +38,9 @@ fn upgrading_journal_format_locks_out_only_older_gateways() {
             assert_eq!(seen.unwrap().unwrap(), 1, "{name}");
         }
     });
-    assert!(store.require_format(14).is_err());
+    assert!(store.require_format(FORMAT + 1).is_err());
     for (format, serves) in
-        [(1, 1), (2, 2), (2, 2), (1, 2)].into_iter().chain((3..=14).map(|it| (it, it.into())))
+        [(1, 1), (2, 2), (2, 2), (1, 2)].into_iter().chain((3..=FORMAT).map(|it| (it, it.into())))
     {
         store.require_format(format).unwrap();
         assert_eq!(number(&store, SERVES), serves);
@@ -57,7 +57,7 @@ fn old_schema_migrates_and_incompatible_schema_is_refused() {
     let migrate = || Postgres::migrate(&address, options(), network().id());
     assert_eq!(
         [migrate().unwrap(), migrate().unwrap()],
-        [vec![2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14], vec![]]
+        [Vec::from_iter(2..=u32::from(FORMAT)), vec![]]
     );
     run(&server, "INSERT INTO register_migration VALUES (98, 1)");
     let indexes = "SELECT count(*) FROM pg_indexes WHERE indexname = 'login_who'";

@@ -51,10 +51,13 @@ pub(super) fn plan(bank: &Bank, ids: &[Hash], resolution: Resolution) -> Result<
             all.extend(waiting_refunds(bank, &sale));
         }
     }
-    // Money that a held debt gives back must not settle another one before its turn.
+    // Each action collects at once, so they follow the order of collection. Money that a held debt
+    // gives back must not settle another one before its turn.
     let is_refund =
         |it: &Part| bank.open_entries().get(&it.entry).is_some_and(|it| it.refund_of().is_some());
-    all.sort_by_key(|(_, it)| (is_refund(it), it.held.is_some(), it.number));
+    all.sort_by_key(|(_, it)| {
+        (is_refund(it), it.held.is_some(), matches!(it.cause, Cause::Payout(_)), it.number)
+    });
     all.dedup_by_key(|(_, it)| it.entry);
     let parts = Vec::from_iter(all.iter().map(|(_, it)| *it));
     check_pool(bank, &parts, resolution, &mut FreePool::new())?;
