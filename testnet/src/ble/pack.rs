@@ -6,6 +6,7 @@ use crate::town::expect::wait_until;
 use crate::town::paths::Binaries;
 use crate::town::world::{Place, World, copy_dir};
 use anyhow::{Context, Result, ensure};
+use hundi_kit::staff;
 use serde_json::json;
 use std::collections::BTreeSet;
 use std::fs;
@@ -13,8 +14,10 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Test users: a payer, two payees, a traveller, and a double spender whose device is cloned.
-pub(super) const PEOPLE: [&str; 5] = ["asha", "ravi", "sita", "mira", "kiran"];
+/// Test users: a payer, two payees, a traveller, a double spender whose device is cloned, and a payer
+/// whose limit has two halves.
+pub(super) const PEOPLE: [&str; 6] = ["asha", "ravi", "sita", "mira", "kiran", IN_HALVES];
+const IN_HALVES: &str = "tara";
 /// Scenarios that need the independently written Python Bluetooth client.
 const FOREIGN_SCENARIOS: &[&str] =
     &["foreign-gatt", "foreign-l2cap", "foreign-l2cap-info", "hostile", "three-at-once"];
@@ -100,6 +103,12 @@ fn enrol(world: &mut World) -> Result<()> {
     let moves: Vec<_> = (0..world.devices.len()).map(|device| (device, TOWN)).collect();
     world.place(&moves, Some(TOWN))?;
     for device in &world.devices {
+        if device.name == IN_HALVES {
+            let (bank, terms) = (world.gateway.client(), json!({ "limit_minor": LIMIT_MINOR }));
+            let account = staff::open_account(bank, &device.name, FUND_MINOR)?;
+            staff::set_limit(bank, &account, &device.identity, terms)?;
+            continue;
+        }
         let terms = json!({ "limit_minor": LIMIT_MINOR, "unsettled_max": UNSETTLED_MAX });
         world.gateway.enrol_on(device, FUND_MINOR, &terms)?;
     }

@@ -81,7 +81,7 @@ fn pay(guest: &mut Guest, more: &[&str]) -> Result<Observations> {
 
 /// Pays more than one half of the limit with one tap.
 fn pay_in_parts(guest: &mut Guest) -> Result<Observations> {
-    let (payee, payer) = (guest.start("ravi", "hci0", &[])?, guest.start("mira", "hci1", &[])?);
+    let (payee, payer) = (guest.start("ravi", "hci0", &[])?, guest.start("tara", "hci1", &[])?);
     let paid = payer.pay_received(&payee.request("12000")?)?;
     let shown = payee.row(&paid.id)?.map(|row| (row.state, row.amount_minor, row.parts.len()));
     ensure!(shown == Some(("received".to_owned(), 1_200_000, 2)), "the payee has {shown:?}");

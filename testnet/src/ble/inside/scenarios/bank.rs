@@ -9,7 +9,7 @@ use anyhow::{Context, Result, ensure};
 use std::collections::BTreeSet;
 
 /// Devices that connect to the bank, including the double spender and its clone.
-const PEOPLE: [&str; 6] = ["asha", "ravi", "sita", "mira", "kiran", "clone"];
+const PEOPLE: [&str; 7] = ["asha", "ravi", "sita", "mira", "kiran", "tara", "clone"];
 
 pub(super) fn settles(guest: &mut Guest) -> Result<Observations> {
     let log = guest.payload.join("gateway.log");
