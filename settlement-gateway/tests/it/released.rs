@@ -1,11 +1,13 @@
 //! Compatibility with bank data from earlier releases. Every kind of escrow hold still pays out,
-//! from a data directory or a backup, and the state of journal formats 3 and 4 is preserved.
+//! from a data directory or a backup, and the state of later journal formats is preserved.
 
 use crate::client::Api;
 use crate::command_line::{command, json};
 use crate::desk::{agree, deed, member};
 use crate::events::text;
-use crate::gateway::{DAY, Running, Setup, advance, audited, balance, keep_in_directory, open};
+use crate::gateway::{
+    DAY, Running, Setup, advance, audited, balance, keep_in_directory, open, until,
+};
 use crate::offline_orders::Sale;
 use crate::orders::Order;
 use crate::payapp::App;
@@ -309,5 +311,39 @@ async fn stopped_bank_takes_a_pause_and_upgrades_when_it_resumes() {
     let (gateway, _) = start_at(time, &dir).await;
     let details = gateway.with(move |bank| bank.read(&format!("{account}/details"))).await;
     assert_eq!(details["paused"]["by"], "bank");
+    gateway.stop().await;
+}
+
+/// The stored bank has a cash debt of 3,200 and a reversed deposit of 99,700, both partly collected,
+/// and a deposit of 300 under the idempotency key `slip 7`.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "quick: needs xz"]
+async fn journal_format_13_bank_keeps_its_debts_and_idempotency_keys() {
+    let unpacked = extract(&format_1().with_file_name("2027-01-05-format-13").join("debts.tar.xz"));
+    let stored = fs::read(unpacked.path().join("debts.json")).unwrap();
+    let stored: Value = serde_json::from_slice(&stored).unwrap();
+    let (gateway, _) =
+        start_at(stored["time"].as_i64().unwrap(), &unpacked.path().join("bank")).await;
+    let checked = gateway.with(move |bank| {
+        for (debtor, owed) in [("cash_debtor", 3_200), ("external_debtor", 99_700)] {
+            let account = format!("/v1/accounts/{}", text(&stored[debtor]));
+            until(bank, &account, |it| it["owes_minor"] == owed);
+            let fund =
+                |minor| bank.ok(&format!("{account}/fund"), &json!({ "amount_minor": minor }));
+            assert_eq!(fund(200)["owes_minor"], owed - 200);
+            assert_eq!(fund(owed)["balance_minor"], 200);
+        }
+        let payment = format!("/v1/external-payments/{}", text(&stored["external_payment"]));
+        let steps = crate::external::books::steps(&bank.read(&payment));
+        assert_eq!(steps[steps.len() - 2..], ["recovery -200", "recovery -99500"]);
+
+        let (core, account) = (bank.with_token(text(&stored["api_key"])), &stored["cash_debtor"]);
+        let path = format!("/v1/accounts/{}/fund", text(account));
+        advance(bank, 2 * DAY);
+        assert_eq!(core.move_by("slip 7", &path, &json!({ "amount_minor": 300 })).0, 200);
+        assert_eq!(balance(bank, text(account)), 200);
+        audited(bank);
+    });
+    checked.await;
     gateway.stop().await;
 }
