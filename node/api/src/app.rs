@@ -4,6 +4,7 @@
 use crate::Problem;
 use crate::codes::VerifiedReceipt;
 use crate::cover::CoveredPayment;
+use crate::payment::PaymentStatus;
 use crate::routing::AccountFunds;
 use crate::wallet::Balance;
 use alloc::boxed::Box;
@@ -114,6 +115,9 @@ pub struct ListQuery {
     /// Only the payments from `device` or `account`.
     #[cfg_attr(feature = "describe", param(value_type = Option<String>))]
     pub source: Option<Source>,
+    /// For payments: only those with this `payment_status`.
+    #[cfg_attr(feature = "describe", param(value_type = Option<String>))]
+    pub status: Option<PaymentStatus>,
     /// For payments: 0 omits a shop's old settled sales, which are slow to list. 1 to `archive_pages`
     /// list only 80 of those each, newest first.
     pub archive: Option<usize>,

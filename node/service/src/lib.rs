@@ -20,6 +20,7 @@ pub mod money;
 mod multi_part;
 pub mod online;
 pub mod origin;
+mod pager;
 pub mod pasted;
 pub mod payment;
 mod payment_route;

@@ -6,12 +6,14 @@ use data_encoding::HEXLOWER;
 use hundi_api::codes::VerifiedReceipt;
 use hundi_engine::Engine;
 use hundi_ledger::bank_receipt::{self, ReceiptError};
+use hundi_ledger::id::TransferId;
 
 /// Verifies a bank receipt at Unix time `now` (`POST /v1/receipts/verify`).
 pub(crate) fn verify(engine: &Engine, text: &str, now: u32) -> Result<VerifiedReceipt, Refusal> {
     let device = engine.own_author().ok_or_else(Refusal::not_joined)?;
     let receipt = bank_receipt::verify(text, engine.replica().trust(), &device).map_err(refusal)?;
-    let requested = receipt.request.and_then(|request| engine.unpaid_amount(&request));
+    let requested =
+        receipt.request.and_then(|it| engine.requested_of(&it, TransferId(receipt.payment)));
     Ok(VerifiedReceipt {
         payment: HEXLOWER.encode(&receipt.payment),
         amount_minor: receipt.amount.minor(),

@@ -2,6 +2,7 @@
 
 use crate::money::in_major_units;
 use crate::multi_part::merge_parts;
+use crate::pager::Pager;
 use crate::pasted;
 use crate::payment::{self, first_part, is_payer_proven};
 use crate::reason::{pay_error_code, pay_error_message, reason, request_error_code};
@@ -114,9 +115,13 @@ fn uncredited_minor(engine: &Engine, shelf: &dyn Shelf) -> u64 {
     if engine.replica().trust().network().definition().banks.len() < 2 {
         return 0;
     }
-    let all = covered_pages(engine, shelf, 0..1).payments.into_iter().filter_map(|it| it.whole);
-    let waiting = all.filter(|it| it.status_reason == Some(StatusReason::Interbank));
-    waiting.map(|it| it.pending_minor).fold(0, u64::saturating_add)
+    let mut minor = 0_u64;
+    visit_payments(engine, shelf, 0..1, &mut |row| {
+        let waiting = row.whole.filter(|it| it.status_reason == Some(StatusReason::Interbank));
+        minor = minor.saturating_add(waiting.map_or(0, |it| it.pending_minor));
+        true
+    });
+    minor
 }
 
 /// Returns how many freezes and double-spend proofs are held at Unix time `now`, and how up to date
@@ -136,18 +141,35 @@ pub fn history(engine: &Engine, shelf: &dyn Shelf) -> History {
 
 /// Like [`history`], with each payment's cover.
 pub fn covered_history(engine: &Engine, shelf: &dyn Shelf) -> CoveredHistory {
-    covered_pages(engine, shelf, 0..usize::MAX)
+    history_page(engine, shelf, None, usize::MAX).unwrap_or_default()
 }
 
-pub(crate) fn covered_pages(
+/// Lists at most `limit` payments after the one with the ID `after`, or returns `None` if there is no
+/// such payment. Older payments are not read.
+pub fn history_page(
+    engine: &Engine,
+    shelf: &dyn Shelf,
+    after: Option<&str>,
+    limit: usize,
+) -> Option<CoveredHistory> {
+    let mut pager = Pager::new(after, limit, |row: &CoveredPayment| &row.payment.id);
+    visit_payments(engine, shelf, 0..usize::MAX, &mut |row| pager.offer(row));
+    pager.finish().map(|(payments, next)| CoveredHistory { payments, next })
+}
+
+/// Visits the payments of some pages of the history, newest first, until `visit` returns false.
+pub(crate) fn visit_payments(
     engine: &Engine,
     shelf: &dyn Shelf,
     pages: Range<usize>,
-) -> CoveredHistory {
-    let firsts = engine.history_in(pages, shelf).into_iter();
-    let firsts = firsts.filter(|it| first_part(it) == it.id);
-    let rows = firsts.map(|it| covered_row(engine, shelf, &merge_parts(engine, shelf, it)));
-    CoveredHistory { payments: rows.map(|it| app::with_clearing(engine, it)).collect(), next: None }
+    visit: &mut dyn FnMut(CoveredPayment) -> bool,
+) {
+    engine.visit_history(pages, shelf, &mut |entry| {
+        first_part(&entry) != entry.id || {
+            let row = covered_row(engine, shelf, &merge_parts(engine, shelf, entry));
+            visit(app::with_clearing(engine, row))
+        }
+    });
 }
 
 /// Counts the unsettled log entries that this device relays for others, as neither payer nor payee.

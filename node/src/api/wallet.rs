@@ -2,7 +2,7 @@
 
 use super::flow::{self, IdempotencyKey};
 use super::openapi::Routes;
-use super::pagination::Pagination;
+use super::pagination::{Pagination, StaleCursor};
 use super::{ApiError, ApiState, App, Body};
 use crate::daemon::{Daemon, NoBluetooth};
 use crate::phone_listener::BoxName;
@@ -125,11 +125,12 @@ async fn history(
 ) -> Result<Json<CoveredHistory>, ApiError> {
     let wrong = |asked: QueryRejection| ApiError::new(asked.status(), asked.body_text());
     let Query(window) = window.map_err(wrong)?;
-    let mut all = app.daemon.ask(|engine, shelf| wallet::covered_history(engine, shelf)).await?;
-    let part = window.of(all.payments, |row| &row.payment.id);
-    (all.payments, all.next) =
-        part.map_err(|gone| ApiError::new(StatusCode::NOT_FOUND, gone.to_string()))?;
-    Ok(Json(all))
+    let page = app.daemon.ask(move |engine, shelf| {
+        let (after, limit) = (window.after, window.limit.unwrap_or(usize::MAX));
+        let page = wallet::history_page(engine, shelf, after.as_deref(), limit);
+        page.ok_or(StaleCursor(after.unwrap_or_default()))
+    });
+    page.await?.map(Json).map_err(|gone| ApiError::new(StatusCode::NOT_FOUND, gone.to_string()))
 }
 
 async fn request(

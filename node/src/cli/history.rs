@@ -20,9 +20,9 @@ pub(super) fn refresh(client: &Client) -> bool {
     phone.is_some_and(|it| it.online) && client.post::<Done>("/v1/wallet/refresh", &Done {}).is_ok()
 }
 
-/// Returns all payments that the daemon knows of.
-pub(super) fn list(client: &Client) -> Result<Response<CoveredHistory>, Failure> {
-    Ok(client.get("/v1/wallet/payments")?)
+/// Returns the device's own pending payments.
+pub(super) fn pending(client: &Client) -> Result<Response<CoveredHistory>, Failure> {
+    Ok(client.get("/v1/wallet/payments?source=device&archive=0&status=pending")?)
 }
 
 /// Returns the total of the device's incoming money that waits for one of the `reasons`.
@@ -37,7 +37,8 @@ pub(super) fn pending_minor(history: &CoveredHistory, reasons: &[StatusReason]) 
 /// `--json` lists the account's payments only with `all`, because scripts expect the device's own.
 pub(super) fn history(client: &Client, all: bool) -> Result<Report, Failure> {
     refresh(client);
-    let (history, now, mut shown) = (list(client)?, daemon_time(client), String::new());
+    let history: Response<CoveredHistory> = client.get("/v1/wallet/payments")?;
+    let (now, mut shown) = (daemon_time(client), String::new());
     // Hide the entries that the device signs automatically to renew its offline limit.
     for covered in history.payments.iter().filter(|it| it.payment.asked_minor != Some(0)) {
         let row = &covered.payment;

@@ -286,7 +286,7 @@ pub(super) fn balance(client: &Client) -> Result<Report, Failure> {
         Some(funds) => Some(("you have", funds.spendable_minor)),
         None => wallet.last_known_minor.map(|minor| ("you have, last known", minor)),
     };
-    let received = history::list(client)?;
+    let received = history::pending(client)?;
     let waiting_for = |reasons: &[StatusReason]| history::pending_minor(&received, reasons);
     let uncredited = waiting_for(&[StatusReason::Interbank]);
     let rows = [

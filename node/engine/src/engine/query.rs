@@ -9,7 +9,7 @@ use crate::wallet::{Balance, PaymentView, Wallet, named_grant};
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::Range;
-use hundi_ledger::id::{AuthorId, Hash, NetworkId, RequestId};
+use hundi_ledger::id::{AuthorId, Hash, NetworkId, RequestId, TransferId};
 use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::record::Signed;
 use hundi_ledger::record::grant::Grant;
@@ -180,10 +180,10 @@ impl Engine {
         self.wallet.as_ref().is_some_and(|wallet| wallet.awaits_payment(request, now))
     }
 
-    /// Returns the amount of a payment request of this device, or zero if the payer chooses the
-    /// amount. Returns `None` if the request is unknown, paid or withdrawn.
-    pub fn unpaid_amount(&self, request: &RequestId) -> Option<Amount> {
-        self.wallet.as_ref()?.unpaid_amount(request)
+    /// Returns the amount of a request of this device that the online `payment` may pay, or zero if
+    /// the payer chooses it. Returns `None` if it is unknown, withdrawn or paid by another payment.
+    pub fn requested_of(&self, request: &RequestId, payment: TransferId) -> Option<Amount> {
+        self.wallet.as_ref()?.requested_of(request, payment)
     }
 
     /// Returns the sequence number of the newest outgoing payment that is still waiting for its
@@ -199,7 +199,12 @@ impl Engine {
 
     /// Returns every entry that the wallet has signed or received, newest first.
     pub fn history(&self, shelf: &dyn Shelf) -> Vec<PaymentView> {
-        self.history_in(0..usize::MAX, shelf)
+        let mut all = Vec::new();
+        self.visit_history(0..usize::MAX, shelf, &mut |entry| {
+            all.push(entry);
+            true
+        });
+        all
     }
 
     /// Returns the number of pages of the history. Page 0 is in memory, and has everything but a
@@ -208,10 +213,17 @@ impl Engine {
         self.wallet.as_ref().map_or(1, Wallet::history_pages)
     }
 
-    /// Like [`Engine::history`], for some of its [pages](Engine::history_pages).
-    pub fn history_in(&self, pages: Range<usize>, shelf: &dyn Shelf) -> Vec<PaymentView> {
-        let wallet = self.wallet.as_ref();
-        wallet.map(|it| it.history(self.replica(), &self.view(shelf), pages)).unwrap_or_default()
+    /// Visits the entries of some [pages](Engine::history_pages), newest first, until `visit` returns
+    /// false.
+    pub fn visit_history(
+        &self,
+        pages: Range<usize>,
+        shelf: &dyn Shelf,
+        visit: &mut dyn FnMut(PaymentView) -> bool,
+    ) {
+        if let Some(wallet) = &self.wallet {
+            wallet.visit_history((self.replica(), &self.view(shelf)), pages, visit);
+        }
     }
 
     /// Returns the entries that this device has signed, newest first.

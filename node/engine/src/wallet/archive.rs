@@ -38,6 +38,9 @@ struct PageIndex {
     /// The [`tag`] of each sale's id, or zero once it has moved back.
     tags: Vec<u64>,
     guarantees: Vec<Option<Guarantee>>,
+    /// When the newest sale was first seen, once the page has been listed.
+    #[borsh(skip)]
+    newest: Cell<Option<u32>>,
 }
 
 fn tag(id: &Hash) -> u64 {
@@ -75,6 +78,15 @@ impl Archive {
         let (mut sales, mut tags) = (read(shelf, page), self.pages[page].tags.iter());
         sales.retain(|_| tags.next() != Some(&0));
         sales
+    }
+
+    /// When a page's newest sale was first seen. A sale can finish long after later ones, so the
+    /// pages overlap in time.
+    pub(super) fn newest(&self, shelf: &dyn Shelf, page: usize) -> u32 {
+        let known = &self.pages[page].newest;
+        let newest = known.get().or_else(|| read(shelf, page).iter().map(|it| it.first_at).max());
+        known.set(newest);
+        newest.unwrap_or(0)
     }
 
     /// The page and place of the first sale that has the id's tag and passes `check`.

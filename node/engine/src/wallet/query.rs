@@ -2,6 +2,7 @@
 
 use super::record::Record;
 use super::{PaymentState, Purpose, Wallet, parts};
+use alloc::borrow::Cow;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -153,13 +154,6 @@ impl Wallet {
         held.is_some_and(|request| request.answered.is_none() && now <= request.expires)
     }
 
-    /// Returns the amount of an unpaid payment request, or zero if the payer chooses it. Returns
-    /// `None` if the request is unknown, paid or withdrawn.
-    pub(crate) fn unpaid_amount(&self, request: &RequestId) -> Option<Amount> {
-        let open = self.requests.get(request).filter(|request| request.answered.is_none())?;
-        Some(open.amount.unwrap_or_default())
-    }
-
     /// Returns the sequence number of the newest outgoing payment that is still waiting for its
     /// payee's receipt, if any.
     pub(crate) fn awaits_answer(&self) -> Option<u32> {
@@ -234,22 +228,31 @@ impl Wallet {
         1 + self.archive.page_count()
     }
 
-    /// Returns the entries of these [pages](crate::Engine::history_pages), newest first.
-    pub(crate) fn history(
+    /// Visits the entries of these [pages](crate::Engine::history_pages), newest first, until `visit`
+    /// returns false. An archived page is read only when its turn comes.
+    pub(crate) fn visit_history(
         &self,
-        replica: &Replica,
-        shelf: &dyn Shelf,
+        (replica, shelf): (&Replica, &dyn Shelf),
         pages: Range<usize>,
-    ) -> Vec<PaymentView> {
-        let mut archived = Vec::new();
-        for page in pages.start.max(1)..pages.end.min(self.history_pages()) {
-            archived.append(&mut self.archive.page(shelf, self.archive.page_count() - page));
-        }
+        visit: &mut dyn FnMut(PaymentView) -> bool,
+    ) {
+        let archived = (pages.start.max(1)..pages.end.min(self.history_pages()))
+            .map(|page| self.archive.page_count() - page);
+        let mut unread = Vec::from_iter(archived.map(|it| (self.archive.newest(shelf, it), it)));
+        unread.order_by(|it| *it);
         let resident = self.records.values().filter(|_| pages.contains(&0));
-        let mut records: Vec<&Record> = resident.chain(&archived).collect();
-        records
-            .order_by(|record| core::cmp::Reverse((record.first_at, record.sequence(), record.id)));
-        records.into_iter().map(|record| view(self, replica, shelf, record)).collect()
+        let mut records = Vec::from_iter(resident.map(Cow::Borrowed));
+        let order = |it: &Cow<'_, Record>| (it.first_at, it.sequence(), it.id);
+        records.order_by(order);
+        loop {
+            let next_at = records.last().map_or(0, |it| it.first_at);
+            if let Some((_, page)) = unread.pop_if(|(newest, _)| *newest >= next_at) {
+                records.extend(self.archive.page(shelf, page).into_iter().map(Cow::Owned));
+                records.order_by(order);
+            } else if !records.pop().is_some_and(|it| visit(view(self, replica, shelf, &it))) {
+                return;
+            }
+        }
     }
 
     pub(crate) fn outgoing(&self, replica: &Replica, shelf: &dyn Shelf) -> Vec<PaymentView> {

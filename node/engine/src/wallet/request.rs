@@ -8,7 +8,7 @@ use crate::step::Step;
 use alloc::vec::Vec;
 use hundi_ledger::body::Plaintext;
 use hundi_ledger::codec::{List, Text};
-use hundi_ledger::id::{Hash, RequestId};
+use hundi_ledger::id::{Hash, RequestId, TransferId};
 use hundi_ledger::limits::MEMO_BYTES_MAX;
 use hundi_ledger::mail::contents::Line;
 use hundi_ledger::money::{Amount, Currency};
@@ -18,6 +18,18 @@ use hundi_ledger::request::{HINT_BYTES_MAX, HINTS_MAX, PaymentRequest, REQUEST_V
 
 /// The sentinel in `OpenRequest::answered` for a withdrawn request. No entry has this id.
 const WITHDRAWN: Hash = Hash([0; 32]);
+
+/// The sentinel for a request that an online payment has paid. It counts as withdrawn, except for
+/// that payment's bank receipt.
+fn paid_online(payment: TransferId) -> Hash {
+    let mut sentinel = WITHDRAWN;
+    sentinel.0[16..].copy_from_slice(&payment.0);
+    sentinel
+}
+
+fn is_withdrawn(answered: &Hash) -> bool {
+    answered.0[..16] == WITHDRAWN.0[..16]
+}
 
 impl Wallet {
     /// Returns whether any single-use request awaits payment at `now` (Unix seconds).
@@ -90,11 +102,21 @@ impl Wallet {
         replica: &Replica,
         request: &RequestId,
     ) -> Option<Hash> {
-        let held = self.requests.get_mut(request)?;
-        if held.answered.is_some() {
-            return held.answered.filter(|answered| *answered != WITHDRAWN);
+        self.close_request(step, replica, request, WITHDRAWN)
+    }
+
+    fn close_request(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+        request: &RequestId,
+        sentinel: Hash,
+    ) -> Option<Hash> {
+        let held = self.requests.get_mut(request).filter(|it| it.answered != Some(WITHDRAWN))?;
+        if let Some(payment) = held.answered.filter(|it| !is_withdrawn(it)) {
+            return Some(payment);
         }
-        held.answered = Some(WITHDRAWN);
+        held.answered = Some(sentinel);
         step.put_state(held.state_key(), held);
         self.revalidate_waiting(step, replica, None);
         // Also refuse any multi-part payment of this request that has only partly arrived, so that
@@ -109,11 +131,19 @@ impl Wallet {
     /// Withdraws a single-use request that an online payment has paid, so that nobody pays it again.
     pub(super) fn close_if_paid(&mut self, step: &mut Step<'_>, replica: &Replica, line: &Line) {
         let paid = line.request.filter(|_| !line.is_outgoing && line.refund_of.is_none());
-        let request = paid.and_then(|id| self.requests.get(&id));
+        let request = paid.and_then(|id| self.requests.get(&id)).filter(|it| it.answered.is_none());
         // A payer can alter a request's amount.
         if let Some(request) = request.filter(|it| !it.standing && it.amount <= Some(line.amount)) {
-            self.withdraw(step, replica, &request.id.clone());
+            self.close_request(step, replica, &request.id.clone(), paid_online(line.id));
         }
+    }
+
+    /// Returns the amount of a request that the online `payment` may pay, or zero if the payer
+    /// chooses it. Returns `None` if the request is unknown, withdrawn or paid by another payment.
+    pub(crate) fn requested_of(&self, request: &RequestId, payment: TransferId) -> Option<Amount> {
+        let request = self.requests.get(request)?;
+        let is_open = request.answered.is_none_or(|it| it == paid_online(payment));
+        is_open.then(|| request.amount.unwrap_or_default())
     }
 
     /// Returns whether `id` and `other` are the same entry or parts of the same payment. `sale` is
@@ -129,7 +159,11 @@ impl Wallet {
         let Plaintext::Payment(body) = &arrived.plaintext else { return false };
         let parts = self.sale_of(arrived).map(|sale| self.parts_of(&sale)).unwrap_or_default();
         parts.iter().any(|part| part.is_refused())
-            || self.requests.get(&body.request).is_some_and(|it| it.answered == Some(WITHDRAWN))
+            || self
+                .requests
+                .get(&body.request)
+                .and_then(|it| it.answered.as_ref())
+                .is_some_and(is_withdrawn)
     }
 
     /// Returns the wallet's currency, or `None` until it holds a grant.

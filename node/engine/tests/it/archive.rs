@@ -28,7 +28,16 @@ fn archived_sales_are_listed_refunded_and_never_counted_twice() {
         world.input(shop, hundi_engine::Input::Tick);
         world.publish(shop, vec![entry.clone()]);
         let device = &world.devices[shop];
-        let pages = (0..5).map(|it| device.engine.history_in(it..it + 1, &device.store));
+        let list = |pages, most| {
+            let mut listed = Vec::new();
+            device.engine.visit_history(pages, &device.store, &mut |entry| {
+                listed.push(entry);
+                listed.len() < most
+            });
+            listed
+        };
+        assert_eq!((list(0..5, 170), list(0..5, 999)), (before[..170].to_vec(), before.clone()));
+        let pages = (0..5).map(|it| list(it..it + 1, usize::MAX));
         assert_eq!(Vec::from_iter(pages.clone().map(|it| it.len())), [160, 80, 80, 80, 0]);
         assert_eq!(Vec::from_iter(pages.flatten()), before);
         assert_eq!(world.word(shop, &sale), "settled");

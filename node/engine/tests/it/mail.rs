@@ -7,8 +7,7 @@ use crate::world::{Over, World};
 use hundi_engine::limits::{MAIL_BYTES_MAX, PARCEL_BYTES_MAX, PUBLISH_ITEMS_MAX};
 use hundi_engine::parcel::{self, FIRST_PART, NO_PART, Parcel};
 use hundi_engine::{Control, Event, Input, LinkId};
-use hundi_ledger::id::AuthorId;
-use hundi_ledger::id::TransferId;
+use hundi_ledger::id::{AuthorId, TransferId};
 use hundi_ledger::mail::contents::Line;
 use hundi_ledger::mail::{self, Answer, News, Notice, PAGES_MAX, Request, is_mail};
 use hundi_ledger::record::checkpoint::Outcome;
@@ -239,6 +238,15 @@ fn request_paid_online_takes_no_offline_payment() {
         world.connect(payer, shop, crate::world::Over::Link);
         world.run();
         assert_eq!(world.word(shop, &id), expected);
+
+        // The payment's own bank receipt still pays the request, until the shop has accepted it.
+        let open_to = |world: &World, payment| {
+            world.devices[shop].engine.requested_of(&request.request, TransferId([payment; 16]))
+        };
+        let own = (online_minor == 40).then(|| amount(40));
+        assert_eq!([open_to(&world, 1), open_to(&world, 2)], [own, None]);
+        world.command(shop, hundi_engine::ask::Withdraw { request: request.request }.into());
+        assert_eq!(open_to(&world, 1), None);
     }
 }
 

@@ -17,7 +17,7 @@ pub struct Pagination {
 /// The cursor refers to a row that is not in the list.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("cursor {0} is no longer in the list: restart from the first page")]
-pub struct StaleCursor(String);
+pub struct StaleCursor(pub String);
 
 impl Pagination {
     /// Returns whether no pagination parameter is set, so the whole list is requested.

@@ -2,6 +2,7 @@
 
 use super::{lines, text};
 use crate::Refusal;
+use crate::pager::Pager;
 use crate::routes::DeviceView;
 use crate::wallet;
 use hundi_api::app::{
@@ -25,27 +26,30 @@ const SALE_IN_PARTS: &str = "707274";
 
 /// Lists the payments (`GET /v1/wallet/payments`).
 pub(super) fn list(device: &DeviceView<'_>, query: ListQuery) -> Result<WalletPayments, Refusal> {
-    let mut page = WalletPayments::default();
-    let rows = &mut page.payments;
+    let limit = limit(&query)?.unwrap_or(usize::MAX);
+    let mut pager =
+        Pager::new(query.after.as_deref(), limit, |it: &WalletPayment| &it.row.payment.id);
+    let is_wanted = |it: &CoveredPayment| {
+        query.status.is_none() || it.whole.as_ref().map(|it| it.payment_status) == query.status
+    };
+    let mut offer = |it: WalletPayment| !is_wanted(&it.row) || pager.offer(it);
+    let mut account = Vec::new();
+    if query.source != Some(Source::Device) && query.archive.unwrap_or(0) == 0 {
+        account = account_rows(device, lines::mentioning(device.engine, ""));
+    }
+    let mut account = account.into_iter().peekable();
     if query.source != Some(Source::Account) {
         let pages = query.archive.map_or(0..usize::MAX, |it| it..it.saturating_add(1));
-        let own = wallet::covered_pages(device.engine, device.shelf, pages).payments;
-        rows.extend(own.into_iter().map(|row| WalletPayment::new(row, None)));
+        wallet::visit_payments(device.engine, device.shelf, pages, &mut |row| {
+            let time = row.payment.time;
+            std::iter::from_fn(|| account.next_if(|it| it.row.payment.time > time)).all(&mut offer)
+                && offer(WalletPayment::new(row, None))
+        });
     }
-    if query.source != Some(Source::Device) && query.archive.unwrap_or(0) == 0 {
-        rows.extend(account_rows(device, lines::mentioning(device.engine, "")));
-    }
-    if query.source.is_none() {
-        rows.order_by(|it| Reverse(it.row.payment.time));
-    }
-    if let Some(after) = &query.after {
-        let stale = || bad_cursor("this cursor is not in the list: start at the first page");
-        rows.drain(..=rows.iter().position(|it| it.row.payment.id == *after).ok_or_else(stale)?);
-    }
-    if let Some(limit) = limit(&query)?.filter(|it| *it < rows.len()) {
-        rows.truncate(limit);
-        page.next = rows.last().map(|it| it.row.payment.id.clone());
-    }
+    account.all(offer);
+    let stale = || bad_cursor("this cursor is not in the list: start at the first page");
+    let mut page = WalletPayments::default();
+    (page.payments, page.next) = pager.finish().ok_or_else(stale)?;
     page.cursor = device.engine.notes().cursor().to_string();
     page.archive_pages = device.engine.history_pages() - 1;
     Ok(page)
