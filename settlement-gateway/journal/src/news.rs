@@ -139,7 +139,7 @@ struct LoadedEntry {
 impl EventHistory {
     fn read(&self, network: &NetworkId, id: &Hash) -> Option<LoadedEntry> {
         let (mut state, mut sealed, mut decided) = (None, Vec::new(), 0);
-        for event in self.about(network, &Topic::Entry(*id), u64::MAX, usize::MAX).iter().rev() {
+        for event in self.events_of_entry(network, id).iter().rev() {
             if let Change::EntryReceived { body, .. } | Change::Paid { body, .. } = &event.change
                 && sealed.is_empty()
             {

@@ -29,6 +29,9 @@ use hundi_ledger::money::Amount;
 use hundi_ledger::record::Signed;
 use hundi_ledger::record::clearing::Clearing;
 
+/// The topic of the events after which every gateway indexes [`Topic::Transfers`].
+const TRANSFERS_INDEXED: Topic = Topic::Record(*b"transfers index ");
+
 /// An index key for looking up events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Topic {
@@ -38,6 +41,9 @@ pub enum Topic {
     Author(PublicKey),
     /// The events that changed this customer's online balance.
     Customer(CustomerId),
+    /// The operations that changed this customer's online balance, without a shop's many offline
+    /// sales. Earlier releases did not index it, so read it through [`EventHistory::transfers`].
+    Transfers(CustomerId),
     /// The reference of an operation.
     Operation([u8; 16]),
     /// The events that decrypted a payment to this device or changed its suspense account. Payments
@@ -62,6 +68,7 @@ impl Topic {
             Topic::Projected => b"projects",
             // Inverted, to differ from the same key's `Author` topic.
             Topic::Payee(key) => return !Topic::Author(*key).short(),
+            Topic::Transfers(customer) => return !Topic::Customer(*customer).short(),
         };
         let eights = bytes.chunks_exact(size_of::<u64>()).filter_map(|it| it.try_into().ok());
         eights.fold(0, |short, eight| short ^ u64::from_be_bytes(eight))
@@ -88,6 +95,7 @@ impl Event {
                     }
                 }
             }
+            change if change.starts_transfer_index() => tell(TRANSFERS_INDEXED),
             change => change.entries().into_iter().flatten().for_each(|id| tell(Topic::Entry(id))),
         }
         if let Change::EntryOpened { opened, .. } = &self.change {
@@ -120,7 +128,12 @@ impl Event {
             }
             for posting in transaction.postings() {
                 match posting.account {
-                    Account::Customer(customer) => tell(Topic::Customer(customer)),
+                    Account::Customer(customer) => {
+                        tell(Topic::Customer(customer));
+                        if let Key::Operation(_) = transaction.key() {
+                            tell(Topic::Transfers(customer));
+                        }
+                    }
                     Account::Suspense(payee) => tell(Topic::Payee(payee.key)),
                     _ => {}
                 }
@@ -281,20 +294,30 @@ impl EventHistory {
 
     /// Reconstructs an entry's state from its events.
     pub fn entry(&self, network: &NetworkId, id: &Hash) -> Option<EntryState> {
-        self.entry_after(&self.archived(network, id), network, id)
+        follow(None, network, id, &self.events_of_entry(network, id))
+    }
+
+    /// An entry's events, newest first.
+    pub(crate) fn events_of_entry(&self, network: &NetworkId, id: &Hash) -> Vec<Event> {
+        let mut events = self.in_memory_about(network, &Topic::Entry(*id), u64::MAX, usize::MAX);
+        events.append(&mut self.archived_before(network, id, &events));
+        events
+    }
+
+    /// The archived events of an entry whose events in memory are `kept`.
+    fn archived_before(&self, network: &NetworkId, id: &Hash, kept: &[Event]) -> Vec<Event> {
+        // If the entry's first event is in memory, so are all its others.
+        let is_whole = kept.iter().any(|it| EntryState::after(None, network, id, it).is_some());
+        let archive = self.archive.as_ref().filter(|_| !is_whole);
+        let until = self.first_in_memory();
+        archive.map_or_else(Vec::new, |it| it.about(&Topic::Entry(*id), until, usize::MAX))
     }
 
     /// Reconstructs an entry's state from archived events only.
     pub(crate) fn archived(&self, network: &NetworkId, id: &Hash) -> ArchivedEntry {
-        let (topic, until) = (Topic::Entry(*id), self.first_in_memory());
-        // If the entry's first event is in memory, so are all its others.
-        let is_whole = || {
-            let kept = self.in_memory_about(network, &topic, u64::MAX, usize::MAX);
-            kept.iter().any(|event| EntryState::after(None, network, id, event).is_some())
-        };
-        let archive = self.archive.as_ref().filter(|_| !is_whole());
-        let about = archive.map_or_else(Vec::new, |it| it.about(&topic, until, usize::MAX));
-        ArchivedEntry { entry: follow(None, network, id, &about), until }
+        let kept = self.in_memory_about(network, &Topic::Entry(*id), u64::MAX, usize::MAX);
+        let entry = follow(None, network, id, &self.archived_before(network, id, &kept));
+        ArchivedEntry { entry, until: self.first_in_memory() }
     }
 
     /// Brings an archived entry state up to date with the events in memory.
@@ -333,6 +356,11 @@ impl EventHistory {
             });
         }
         entries
+    }
+
+    /// The event after which every operation is indexed under [`Topic::Transfers`], if there is one.
+    pub(crate) fn transfers_indexed(&self, network: &NetworkId) -> Option<Event> {
+        self.about(network, &TRANSFERS_INDEXED, u64::MAX, usize::MAX).pop()
     }
 
     /// The transaction that was posted under the reference of an operation.

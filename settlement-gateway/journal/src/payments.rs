@@ -11,8 +11,8 @@ use alloc::vec::Vec;
 use hundi_ledger::id::{Hash, NetworkId, PublicKey};
 use hundi_ledger::record::entry::Class;
 
-/// Page size for reading events.
-const READ_AT_ONCE: usize = 256;
+/// The sizes of the first and the largest read of a topic. Most callers want one short page.
+const READ_EVENTS: (usize, usize) = (16, 256);
 
 /// A payment or refund that a customer sent or received.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,6 +45,7 @@ struct Stream {
     read: VecDeque<Event>,
     /// The pagination cursor; `None` once all events are read.
     before: Option<u64>,
+    read_size: usize,
 }
 
 impl Bank {
@@ -54,17 +55,41 @@ impl Bank {
         let devices: BTreeSet<PublicKey> = held.map(|it| it.authors.clone()).unwrap_or_default();
         let of_devices = devices.iter().flat_map(|key| [Topic::Author(*key), Topic::Payee(*key)]);
         let topics = of_devices.chain([Topic::Customer(customer)]);
-        let stream = |topic| Stream { topic, read: VecDeque::new(), before: Some(before) };
-        let streams = topics.map(stream).collect();
+        let streams = topics.map(|topic| Stream::new(topic, before)).collect();
         Payments { past: self.past().clone(), network: self.network().id(), devices, streams }
     }
 }
 
+impl EventHistory {
+    /// The events before number `before` that may have a customer's online payments since the time
+    /// `from`, newest first. The cost does not depend on the customer's offline payments.
+    pub fn transfers(
+        &self,
+        network: NetworkId,
+        customer: CustomerId,
+        (from, before): (u64, u64),
+    ) -> Payments {
+        let mut streams = alloc::vec![Stream::new(Topic::Transfers(customer), before)];
+        let (at, number) =
+            self.transfers_indexed(&network).map_or((u64::MAX, before), |it| (it.at, it.number));
+        if at >= from && number > 1 {
+            streams.push(Stream::new(Topic::Customer(customer), before.min(number)));
+        }
+        Payments { past: self.clone(), network, devices: BTreeSet::new(), streams }
+    }
+}
+
 impl Stream {
+    fn new(topic: Topic, before: u64) -> Self {
+        Self { topic, read: VecDeque::new(), before: Some(before), read_size: READ_EVENTS.0 }
+    }
+
     fn next(&mut self, past: &EventHistory, network: &NetworkId) -> Option<u64> {
         if self.read.is_empty() {
-            let events = past.about(network, &self.topic, self.before?, READ_AT_ONCE);
-            self.before = events.last().map(|event| event.number);
+            let events = past.about(network, &self.topic, self.before?, self.read_size);
+            let is_full = events.len() == self.read_size;
+            self.before = events.last().filter(|_| is_full).map(|event| event.number);
+            self.read_size = (2 * self.read_size).min(READ_EVENTS.1);
             self.read.extend(events);
         }
         self.read.front().map(|event| event.number)
@@ -91,7 +116,7 @@ impl Payments {
         let newest = streams.iter_mut().filter_map(|it| it.next(past, network)).max()?;
         let is_it = |event: &mut Event| event.number == newest;
         let event = streams.iter_mut().filter_map(|it| it.read.pop_front_if(is_it)).last()?;
-        let found = self.found_by(&event);
+        let found = if self.devices.is_empty() { None } else { self.found_by(&event) };
         Some((event, found))
     }
 

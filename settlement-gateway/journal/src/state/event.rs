@@ -402,6 +402,11 @@ impl Change {
         }
     }
 
+    /// Whether this change locks out the releases that do not index [`crate::past::Topic::Transfers`].
+    pub(crate) fn starts_transfer_index(&self) -> bool {
+        matches!(self, Change::FormatRaised { version: SALES_FORMAT.. })
+    }
+
     /// Whether gateways copy this change into their customer database
     /// ([`crate::past::Topic::Projected`]).
     pub fn is_projected(&self) -> bool {

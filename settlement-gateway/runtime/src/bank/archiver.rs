@@ -152,7 +152,9 @@ impl Archiver {
         bank: &mut Bank,
         tally: impl FnOnce() -> Tally,
     ) -> Vec<ReservedJob> {
-        bank.let_go(self.progress.archived.load(Ordering::Acquire));
+        // Payees' notices are about the newest events, so some stay even if they are archived.
+        let archived = self.progress.archived.load(Ordering::Acquire);
+        bank.let_go(archived.min(bank.events().saturating_sub(PAGE_EVENTS as u64 / 2)));
         let mut reserved = Vec::new();
         let Ok(jobs) = self.worker.jobs() else { return reserved };
         if bank.past().fresh() >= PAGE_EVENTS

@@ -16,7 +16,7 @@ use super::{
 };
 use crate::mirror::MirroredStore;
 use borsh::{BorshDeserialize, BorshSerialize};
-use chunks::{chunks, events_of};
+use chunks::{CHUNK_BYTES_MAX, chunks, events_of};
 use hundi_gateway_types::base::bounds::BATCH_BYTES_MAX;
 use hundi_journal::account::CustomerId;
 use hundi_journal::event::Event;
@@ -29,12 +29,12 @@ use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::Key;
 use hundi_ledger::replica::key::subject_bytes;
 use hundi_node_runtime::store::{OpenReport, Store, StoreOptions, VALUE_BYTES_MAX, Write};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::Bound;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use topics::TopicIndex;
 
 const EVENTS: &[u8] = b"events";
@@ -55,9 +55,11 @@ const RECORD: u8 = b'r';
 const WRITE_OVERHEAD_BYTES: usize = 160;
 /// Maximum batch size for background writes, so that they do not delay journal appends.
 const BACKGROUND_BYTES_MAX: usize = 1 << 20;
+/// The most cursors that wait for a commit.
+const MOVED_CURSORS_MAX: usize = 64;
 /// Stored chunks with at least this many events are not merged with their neighbours: the gain
-/// would not justify rewriting them. For scale, a full chunk holds 120 payments.
-const JOINED_EVENTS_MAX: u64 = 32;
+/// would not justify rewriting them. For scale, a full chunk holds 15 payments.
+const JOINED_EVENTS_MAX: u64 = 8;
 
 /// Options for the embedded storage engine.
 #[derive(Clone, Debug)]
@@ -86,6 +88,9 @@ pub struct Embedded {
     chunks: RwLock<BTreeSet<u64>>,
     topics: RwLock<TopicIndex>,
     reads_ok: AtomicBool,
+    /// Cursors that wait for the next commit, to save a disk sync. If a crash loses them, their
+    /// payees are notified again.
+    moved_cursors: Mutex<BTreeMap<PublicKey, Cursor>>,
     /// The devices with an unanswered request for a limit, once they have been listed. Its lock also
     /// serialises compare-and-swap updates of offline limits.
     limit_requests: Mutex<Option<BTreeSet<PublicKey>>>,
@@ -102,6 +107,14 @@ struct SnapshotMeta {
 impl fmt::Debug for Embedded {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Embedded").field("dir", &self.store.dir()).finish_non_exhaustive()
+    }
+}
+
+impl Drop for Embedded {
+    fn drop(&mut self) {
+        if let Err(error) = self.commit_cursors(&mut self.moved_cursors()) {
+            tracing::warn!(%error, "cannot save cursors: payees may be notified twice");
+        }
     }
 }
 
@@ -142,6 +155,7 @@ impl Embedded {
             chunks: RwLock::default(),
             topics: RwLock::new(topics),
             reads_ok: AtomicBool::new(true),
+            moved_cursors: Mutex::default(),
             limit_requests: Mutex::default(),
         };
         journal.clear_unfinished(head)?;
@@ -221,6 +235,14 @@ impl Embedded {
         Ok(())
     }
 
+    fn moved_cursors(&self) -> MutexGuard<'_, BTreeMap<PublicKey, Cursor>> {
+        self.moved_cursors.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn commit_cursors(&self, moved: &mut BTreeMap<PublicKey, Cursor>) -> Result<(), StoreError> {
+        self.commit_in_parts(std::mem::take(moved).iter().map(cursor_write), BACKGROUND_BYTES_MAX)
+    }
+
     fn staged_write(&self, staged: &[u8]) -> Option<Write> {
         match staged.split_first()? {
             (&STAGED_ACCOUNT, account) => {
@@ -267,7 +289,7 @@ impl Embedded {
             }
             let chunk = self.store.get(EVENTS, &first.to_be_bytes())?.unwrap_or_default();
             match &mut joined {
-                Some((_, bytes, others)) if bytes.len() + chunk.len() <= VALUE_BYTES_MAX => {
+                Some((_, bytes, others)) if bytes.len() + chunk.len() <= CHUNK_BYTES_MAX => {
                     bytes.extend_from_slice(&chunk);
                     others.push(*first);
                 }
@@ -394,6 +416,12 @@ impl JournalStore for Embedded {
         let bytes: usize = writes.iter().chain([&head_write]).map(size).sum();
         if bytes <= self.batch_bytes_max {
             writes.push(head_write);
+            let mut moved = self.moved_cursors();
+            let cursors = Vec::from_iter(moved.iter().map(cursor_write));
+            if bytes + cursors.iter().map(size).sum::<usize>() <= self.batch_bytes_max {
+                writes.extend(cursors);
+                moved.clear();
+            }
             self.store.commit(&writes)?;
         } else {
             // The unit of work is too large for one atomic batch. Write records and customer rows
@@ -498,12 +526,16 @@ impl JournalStore for Embedded {
     }
 
     fn cursor(&self, payee: &PublicKey) -> Result<Option<Cursor>, StoreError> {
+        if let Some(moved) = self.moved_cursors().get(payee) {
+            return Ok(Some(moved.clone()));
+        }
         Ok(self.store.get(CURSORS, &payee.0)?.and_then(|bytes| Cursor::decode(&bytes)))
     }
 
     fn move_cursors(&self, moved: &[(PublicKey, Cursor)]) -> Result<(), StoreError> {
-        let moved = moved.iter().map(|(payee, to)| put(CURSORS, payee.0.to_vec(), to.encode()));
-        self.commit_in_parts(moved, BACKGROUND_BYTES_MAX)
+        let mut waiting = self.moved_cursors();
+        waiting.extend(moved.iter().cloned());
+        if waiting.len() > MOVED_CURSORS_MAX { self.commit_cursors(&mut waiting) } else { Ok(()) }
     }
 
     fn standings(
@@ -607,6 +639,10 @@ fn put(subject: &[u8], key: Vec<u8>, value: Vec<u8>) -> Write {
 
 fn account_write((customer, row): &(CustomerId, AccountRow)) -> Write {
     put(ACCOUNTS, customer.0.to_vec(), codec::encode(row))
+}
+
+fn cursor_write((payee, cursor): (&PublicKey, &Cursor)) -> Write {
+    put(CURSORS, payee.0.to_vec(), cursor.encode())
 }
 
 fn part_key(last: u64, part: u32) -> Vec<u8> {

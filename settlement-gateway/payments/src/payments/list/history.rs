@@ -80,6 +80,9 @@ pub(super) async fn read(
     };
     let (mut events, mut sales, history) = app.bank.ask(snapshot).await?;
     app.with_journal(move |journal| {
+        if only_transfers {
+            events = history.past.transfers(history.network, account, (from, before));
+        }
         let mut uncredited = history.uncredited(before).into_iter().peekable();
         let events = std::iter::from_fn(|| events.next_event());
         let events = events.skip_while(|(it, _)| it.at > to).take_while(|(it, _)| it.at >= from);

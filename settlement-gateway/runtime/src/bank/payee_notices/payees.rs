@@ -29,6 +29,8 @@ struct Delivery {
     sent: VecDeque<(u64, usize, Cursor)>,
     /// Whether the journal may contain payments of which this payee has not been notified.
     is_stale: bool,
+    /// Whether the journal has not been read for this connection yet.
+    is_new: bool,
 }
 
 fn topics(payee: &Payee) -> [Topic; 2] {
@@ -46,7 +48,8 @@ impl Payees {
 
     pub(super) fn add(&mut self, link: LinkId, payee: Payee, cursor: Cursor) {
         self.by_topic.extend(topics(&payee).map(|topic| (topic, link)));
-        self.links.insert(link, Delivery { payee, cursor, sent: VecDeque::new(), is_stale: true });
+        let sent = VecDeque::new();
+        self.links.insert(link, Delivery { payee, cursor, sent, is_stale: true, is_new: true });
     }
 
     /// Removes a connection that has closed, or is authenticated as a different device. Returns
@@ -99,7 +102,7 @@ impl Payees {
 
     /// Updates a payee's cursor after a journal lookup. `sent` is the sequence number and payment
     /// count of the notification batch sent, if any. Returns a cursor to persist at once if it only
-    /// skips a page of events without notifications.
+    /// skips a backlog without notifications, which the next connection would otherwise read again.
     pub(super) fn advance(
         &mut self,
         link: LinkId,
@@ -120,7 +123,30 @@ impl Payees {
             self.pending.remove(&link)
         };
         (delivery.cursor, delivery.is_stale) = (cursor, has_more);
-        (has_more && delivery.sent.is_empty())
+        ((std::mem::take(&mut delivery.is_new) || has_more) && delivery.sent.is_empty())
             .then(|| (delivery.payee.author.key, delivery.cursor.clone()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use hundi_journal::account::CustomerId;
+    use hundi_ledger::id::BankNumber;
+
+    #[test]
+    fn new_connection_stores_its_cursor_once_nothing_is_unacknowledged() {
+        let author = AuthorId { bank: BankNumber(1), key: PublicKey([1; 32]) };
+        let (mut payees, payee) =
+            (Payees::default(), Payee { author, customer: CustomerId([2; 16]) });
+        let cursor = |told| Cursor { told, ..Cursor::default() };
+        [1, 2].into_iter().for_each(|link| payees.add(LinkId(link), payee, cursor(0)));
+        assert_eq!(
+            payees.advance(LinkId(1), cursor(9), None, false),
+            Some((author.key, cursor(9)))
+        );
+        assert_eq!(payees.advance(LinkId(1), cursor(10), None, false), None);
+        assert_eq!(payees.advance(LinkId(2), cursor(9), Some((1, 1)), false), None);
+        assert_eq!(payees.acknowledge(LinkId(2), 1), Some((author.key, cursor(9))));
     }
 }

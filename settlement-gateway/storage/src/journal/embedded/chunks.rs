@@ -1,7 +1,9 @@
 //! Chunk encoding for the embedded store: each value is a sequence of length-prefixed events.
 
 use hundi_journal::event::Event;
-use hundi_node_runtime::store::VALUE_BYTES_MAX;
+
+/// The size up to which events share a chunk. Reading one event reads and checks its whole chunk.
+pub(super) const CHUNK_BYTES_MAX: usize = 8 * 1024;
 
 /// Packs events into chunks. Returns each chunk with the number of its first event.
 pub(super) fn chunks(events: &[Event]) -> Vec<(u64, Vec<u8>)> {
@@ -17,8 +19,8 @@ pub(super) fn chunks(events: &[Event]) -> Vec<(u64, Vec<u8>)> {
         // An event is always smaller than the store's maximum value size.
         let length = u32::try_from(chunk.len() - from - size_of::<u32>()).unwrap_or(u32::MAX);
         chunk[from..][..size_of::<u32>()].copy_from_slice(&length.to_be_bytes());
-        if chunk.len() > VALUE_BYTES_MAX && from > 0 {
-            let mut next = Vec::with_capacity(VALUE_BYTES_MAX);
+        if chunk.len() > CHUNK_BYTES_MAX && from > 0 {
+            let mut next = Vec::with_capacity(CHUNK_BYTES_MAX);
             next.extend_from_slice(&chunk[from..]);
             chunk.truncate(from);
             chunks.push((event.number, next));
@@ -45,14 +47,14 @@ mod tests {
     use hundi_ledger::id::Hash;
 
     #[test]
-    fn events_are_split_into_chunks_at_value_size_limit() {
+    fn events_are_split_into_chunks_at_size_limit() {
         let event = |number| {
             let change = Change::FaultFound { item: vec![7; 900], id: Hash([8; 32]) };
             Event { number, at: 9, transactions: Vec::new(), change }
         };
         let events: Vec<Event> = (5..205).map(event).collect();
         let cut = chunks(&events);
-        assert!(cut.len() > 1 && cut.iter().all(|(_, chunk)| chunk.len() <= VALUE_BYTES_MAX));
+        assert!(cut.len() > 1 && cut.iter().all(|(_, chunk)| chunk.len() <= CHUNK_BYTES_MAX));
         let mut next = 5;
         for (first, chunk) in &cut {
             assert_eq!(*first, next);

@@ -102,7 +102,7 @@ fn small_chunks_are_merged_without_losing_events() {
     let chunks = || read(&journal.chunks).len();
     assert_eq!(chunks(), 85);
     journal.archive(&bank.turn_page().unwrap()).unwrap();
-    assert_eq!(chunks(), 1);
+    assert_eq!(chunks(), super::chunks(&all).len());
     assert_eq!(journal.events().unwrap(), all);
     let customer = Topic::Author(SecretKey::from_seed(&[50; 32]).public());
     assert_eq!(journal.about(&customer, u64::MAX, 9), []);
@@ -125,10 +125,10 @@ fn chunk_merge_skips_large_chunk_and_preserves_event_order() {
     }
     let held = || read(&journal.chunks).clone();
     let large = all.iter().find(|event| event.number == *held().iter().nth(2).unwrap());
-    let large = large.unwrap().number;
+    let (large, count) = (large.unwrap().number, held().len());
     journal.archive(&bank.turn_page().unwrap()).unwrap();
     assert!(held().contains(&large), "it was joined to those before it");
-    assert!(held().len() < 5, "the small ones are joined");
+    assert!(held().len() < count, "the small ones are joined");
     assert_eq!(journal.events().unwrap(), all);
     drop(journal);
     let journal = Embedded::open(dir.path(), network().id()).unwrap();
@@ -187,4 +187,20 @@ fn undecodable_offline_limit_is_not_overwritten() {
         let refused = store.change_standing(&one, |it| it.allow(Amount::MAX, 0)).unwrap_err();
         assert!(matches!(refused, StoreError::Standing { author, .. } if author == one));
     }
+}
+
+#[test]
+fn moved_cursor_is_stored_with_the_next_commit_or_on_closing() {
+    let dir = tempfile::tempdir().unwrap();
+    let open = || Embedded::open(dir.path(), network().id()).unwrap();
+    let (journal, payee) = (open(), PublicKey([1; 32]));
+    let cursor = |told| Cursor { told, ..Cursor::default() };
+    let stored = |journal: &Embedded| journal.store.get(CURSORS, &payee.0).unwrap();
+    journal.move_cursors(&[(payee, cursor(1))]).unwrap();
+    assert_eq!((journal.cursor(&payee).unwrap(), stored(&journal)), (Some(cursor(1)), None));
+    journal.append(&units(&mut bank(), 5, 6)).unwrap();
+    assert_eq!(stored(&journal), Some(cursor(1).encode()));
+    journal.move_cursors(&[(payee, cursor(2))]).unwrap();
+    drop(journal);
+    assert_eq!(stored(&open()), Some(cursor(2).encode()));
 }

@@ -148,11 +148,7 @@ async fn numbers_before(
             match topic {
                 Topic::Entry(id) => client.query(&entry, &[&&id.0[..], &before, &limit]).await,
                 Topic::Author(key) => client.query(&author, &[&&key.0[..], &before, &limit]).await,
-                Topic::Customer(_)
-                | Topic::Operation(_)
-                | Topic::Payee(_)
-                | Topic::Record(_)
-                | Topic::Projected => Ok(Vec::new()),
+                _ => Ok(Vec::new()),
             }
         };
         let mentions = async { client.query(&mentions, &[&short, &before, &limit]).await };
@@ -222,11 +218,7 @@ async fn numbers_after(
             match topic {
                 Topic::Entry(id) => client.query(&entry, &[&&id.0[..], &after, &limit]).await,
                 Topic::Author(key) => client.query(&author, &[&&key.0[..], &after, &limit]).await,
-                Topic::Customer(_)
-                | Topic::Operation(_)
-                | Topic::Payee(_)
-                | Topic::Record(_)
-                | Topic::Projected => Ok(Vec::new()),
+                _ => Ok(Vec::new()),
             }
         };
         let mentions = async { client.query(&mentions, &[&short, &after, &rows]).await };
