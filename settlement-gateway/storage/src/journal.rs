@@ -325,6 +325,17 @@ pub trait JournalStore: Archive + Debug + Send + Sync {
         Ok(())
     }
 
+    /// Returns some of the units of work that other gateways appended after event number `known`,
+    /// without the write lock, and whether they are all. No failover can lose those returned with
+    /// `true`, nor any before them.
+    ///
+    /// # Errors
+    /// See [`StoreError`].
+    fn follow(&self, known: u64) -> Result<(Vec<Unit>, bool), StoreError> {
+        let _ = known;
+        Ok((Vec::new(), true))
+    }
+
     /// Returns the units of work that other gateways appended after event number `known`. Call this
     /// until it returns nothing before beginning a unit of work, so that little catching up is left
     /// to do while holding the write lock.
@@ -443,7 +454,7 @@ pub trait JournalStore: Archive + Debug + Send + Sync {
     fn cursor(&self, payee: &PublicKey) -> Result<Option<Cursor>, StoreError>;
 
     /// Advances the journal positions up to which payees have been notified of payments. A cursor
-    /// that another gateway has moved further is left unchanged.
+    /// that another gateway has moved further is left unchanged. A crash may undo the last moves.
     ///
     /// # Errors
     /// See [`StoreError`].

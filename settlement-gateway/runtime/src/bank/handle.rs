@@ -56,8 +56,7 @@ pub enum Step {
     /// Rejects the remaining steps if the journal has a record with this ID. A halted bank rejects
     /// them too, because a rebuild may yet recover the record. Produces no output.
     RequireUnused([u8; 16]),
-    /// Signs the pending settlement statuses (checkpoints) right after this commit. Produces no
-    /// output.
+    /// Signs the pending settlement statuses (checkpoints) within this commit. Produces no output.
     SignCheckpoints,
 }
 

@@ -354,7 +354,8 @@ fn signed_record(event: &Event, network: &NetworkId, bank: BankNumber) -> Option
 /// a grant contains the merchant's name and never expires, so mesh nodes reject it.
 fn is_named_enrolment(network: &NetworkId, record: &[u8]) -> bool {
     let is_it = |grant: &Grant| grant.serial == Serial::ENROLMENT && grant.is_named();
-    matches!(Item::decode(network, record), Ok(Item::Grant(grant)) if is_it(&grant))
+    Item::as_checkpoint(record).is_none()
+        && matches!(Item::decode(network, record), Ok(Item::Grant(grant)) if is_it(&grant))
 }
 
 fn log_rejected(outcomes: &[Published]) {

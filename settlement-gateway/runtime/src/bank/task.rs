@@ -8,14 +8,19 @@
 //!
 //! A checkpoint is the bank's signed settlement status of one device's payments. Signing waits
 //! until the queue is briefly idle or some seconds have passed, so that one signature covers many
-//! payments. It does not wait after payments from the mesh.
+//! payments. After payments from the mesh, it is signed at once and committed with them.
 //!
 //! Several gateways may share a journal. Each transaction then takes the journal's write lock and
-//! first applies the other gateways' events, so requests always see the latest state.
+//! first applies the other gateways' events, so requests always see the latest state. A group of
+//! queries applies them too, but takes no lock.
 //!
 //! If the journal or a signing key fails, the in-memory state is ahead of the committed state, so
 //! pending replies are dropped. After a transient journal error the bank is reloaded in place.
 //! Otherwise the gateway stops and reloads it at the next start.
+
+mod error;
+
+pub use error::BankTaskError;
 
 use super::archiver::{Archiver, LoadError, Loaded};
 use super::handle::{BankHandle, HandleResult, Request, Step};
@@ -24,7 +29,6 @@ use super::mark::Mark;
 use super::pipeline::{PendingParts, Pipeline};
 use super::publisher::{Publication, Publish};
 use super::signer::{PendingSignatures, SigningThread};
-use super::worker::WorkerDied;
 use super::writer::{Batch, Writer, WriterError, append};
 use crate::telemetry::health::Monitor;
 use crate::telemetry::traces::Part;
@@ -40,6 +44,7 @@ use hundi_gateway_types::base::bounds::{
 use hundi_gateway_types::base::clock::Clock;
 use hundi_gateway_types::base::recv::{RecvOutcome, receive_within};
 use hundi_journal::bank::Bank;
+use hundi_journal::checkpoint::SignedDraft;
 use hundi_journal::event::Event;
 use hundi_journal::input::Keys;
 use hundi_journal::operation::OperateError;
@@ -51,59 +56,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 use std::{mem, thread};
-use thiserror::Error;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
-
-/// Fatal error of the thread that owns the books.
-#[derive(Debug, Error)]
-pub enum BankTaskError {
-    /// Reading or writing the journal failed.
-    #[error("the bank's journal failed; processing has stopped: {0}")]
-    Store(#[from] StoreError),
-    /// The ledger could not be reloaded from the journal, or an event written by another gateway
-    /// could not be applied.
-    #[error(transparent)]
-    Load(LoadError),
-    /// An operation with one of the bank's private keys failed.
-    #[error(
-        "the bank's keys failed; uncommitted changes were discarded and processing has stopped: {0}"
-    )]
-    Keys(String),
-    /// The operating system's random number generator failed.
-    #[error("the system's random number generator failed: {0}")]
-    Random(String),
-    /// A worker thread could not be spawned.
-    #[error("cannot start a worker thread: {0}")]
-    Thread(std::io::Error),
-    /// A worker thread exited unexpectedly, which indicates a bug.
-    #[error("a verification, signing or writer thread exited unexpectedly")]
-    BrokenDown,
-}
-
-impl From<LoadError> for BankTaskError {
-    fn from(error: LoadError) -> Self {
-        match error {
-            LoadError::Store(error) => Self::Store(error),
-            error => Self::Load(error),
-        }
-    }
-}
-
-impl From<WorkerDied> for BankTaskError {
-    fn from(WorkerDied: WorkerDied) -> Self {
-        Self::BrokenDown
-    }
-}
-
-impl From<WriterError> for BankTaskError {
-    fn from(ended: WriterError) -> Self {
-        match ended {
-            WriterError::Store(error) => Self::Store(error),
-            WriterError::WorkerDied => Self::BrokenDown,
-        }
-    }
-}
 
 /// Starts the thread that owns the books, with the state from [`super::archiver::load`]. Records
 /// that it signs are sent to `publish` in batches. It signs no settlement statuses (checkpoints)
@@ -193,7 +147,8 @@ struct BankThread {
 struct Group {
     requests: Vec<Request>,
     items: usize,
-    /// Whether the journal was found writable. The check is a system call, so it runs once per group.
+    /// Whether the group has a write, and the journal was found writable. That check is a system
+    /// call, so it runs once per group.
     is_writable: bool,
 }
 
@@ -337,7 +292,7 @@ impl BankThread {
                     // statuses (checkpoints) now.
                     _ if self.due().is_some() => {
                         self.idle = true;
-                        self.begin_signing(signer)?;
+                        self.signing = Some(self.begin_signing(signer)?);
                     }
                     RecvOutcome::TimedOut => {}
                     RecvOutcome::Closed => return Ok(()),
@@ -400,15 +355,14 @@ impl BankThread {
 
     /// Starts signing pending settlement statuses (checkpoints). The larger the current transaction
     /// and the longer they are overdue, the more are signed, so that signing keeps up under load.
-    fn begin_signing(&mut self, signer: &SigningThread) -> Result<(), BankTaskError> {
+    fn begin_signing(&self, signer: &SigningThread) -> Result<PendingSignatures, BankTaskError> {
         let each = EVENTS_PER_CHECKPOINT.saturating_sub(self.overdue().unwrap_or(0)).max(1);
         let proportional = self.batch.events() / usize::try_from(each).unwrap_or(1);
         let least = if self.idle { CHECKPOINTS_WHEN_IDLE } else { CHECKPOINTS_PER_COMMIT_MIN };
         let awaited = if self.batch.awaits_checkpoints { self.batch.items } else { 0 };
         let most = proportional.max(least).max(awaited);
         let drafts = self.bank.draft_checkpoints(random()?, &self.keys, most);
-        self.signing = Some(signer.begin(drafts)?);
-        Ok(())
+        Ok(signer.begin(drafts)?)
     }
 
     /// Opens a journal transaction unless one is open. Applies other gateways' new events, then
@@ -444,11 +398,44 @@ impl BankThread {
         self.apply_remote(remote_units)?;
         self.journal.enter(LockPhase::Deciding);
         self.in_transaction = true;
-        if let Some(signed) = signed {
-            let now = self.read_clock();
-            let mut outputs = self.bank.record_checkpoints(now, signed);
-            self.batch.add(&mut outputs);
+        signed.into_iter().for_each(|signed| self.record_signed(signed));
+        Ok(())
+    }
+
+    fn record_signed(&mut self, signed: Vec<SignedDraft>) {
+        let now = self.read_clock();
+        let mut outputs = self.bank.record_checkpoints(now, signed);
+        self.batch.add(&mut outputs);
+    }
+
+    /// Answers queries without a transaction, from everything that was committed before they came.
+    fn read_group(
+        &mut self,
+        group: Group,
+        signer: &SigningThread,
+        writer: &mut Writer,
+    ) -> Result<(), BankTaskError> {
+        let mut is_current = !self.journal.is_shared();
+        while !is_current {
+            writer.flush()?;
+            // A hung read stalls the gateway just as a hung commit does.
+            self.monitor.start_commit();
+            let remote_units;
+            (remote_units, is_current) = self.journal.follow(self.bank.events())?;
+            self.monitor.finish_commit(false);
+            self.apply_remote(remote_units)?;
         }
+        for request in group.requests {
+            self.process_request(request, writer)?;
+        }
+        self.prepare_commit(signer)?;
+        let batch = mem::take(&mut self.batch);
+        if !writer.is_idle() || batch.remote_last.is_some() {
+            return Ok(writer.write(batch)?);
+        }
+        self.journal.sound()?;
+        self.high_water.iter().for_each(|it| it.raise(&[]));
+        batch.query_replies.into_iter().for_each(|tell| tell());
         Ok(())
     }
 
@@ -460,6 +447,8 @@ impl BankThread {
             }
             self.high_water.iter().for_each(|it| it.observe(&unit.events));
             self.monitor.apply_events(&unit.events, &self.bank);
+            // The other gateway is at work, and signs its own checkpoints.
+            (self.idle, self.last_event_at) = (false, Instant::now());
             self.batch.remote_records.extend(unit.records);
             self.batch.remote_last =
                 unit.events.last().map(Mark::from_event).or(self.batch.remote_last);
@@ -508,6 +497,9 @@ impl BankThread {
         signer: &SigningThread,
         writer: &mut Writer,
     ) -> Result<(), BankTaskError> {
+        if !group.is_writable && self.signing.is_none() {
+            return self.read_group(group, signer, writer);
+        }
         for request in group.requests {
             self.begin_unit(writer)?;
             self.process_request(request, writer)?;
@@ -625,6 +617,21 @@ impl BankThread {
         if !self.in_transaction {
             return Ok(());
         }
+        if self.batch.awaits_checkpoints && self.due().is_some() {
+            let signed = self.begin_signing(signer)?.finish()?;
+            self.record_signed(signed);
+        }
+        self.prepare_commit(signer)?;
+        self.monitor.apply_events(&self.batch.unit.events, &self.bank);
+        self.journal.enter(LockPhase::Committing);
+        writer.write(mem::take(&mut self.batch))?;
+        self.in_transaction = false;
+        Ok(())
+    }
+
+    /// Checks that the batch's signatures were made, and starts signing checkpoints in parallel with
+    /// its commit. Overdue ones are signed even under load, so that traffic cannot postpone them.
+    fn prepare_commit(&mut self, signer: &SigningThread) -> Result<(), BankTaskError> {
         if let Some(failure) = self.keys.failure() {
             return Err(BankTaskError::Keys(failure));
         }
@@ -632,17 +639,9 @@ impl BankThread {
             self.last_event_at = Instant::now();
         }
         self.idle |= self.last_event_at.elapsed() >= CHECKPOINT_READ_ONLY_DELAY;
-        // Sign settlement statuses (checkpoints) in parallel with the commit. Overdue ones are
-        // signed even under load, so that continuous traffic cannot postpone them forever.
-        if self.overdue().is_some()
-            || (self.idle || self.batch.awaits_checkpoints) && self.due().is_some()
-        {
-            self.begin_signing(signer)?;
+        if self.overdue().is_some() || self.idle && self.due().is_some() {
+            self.signing = Some(self.begin_signing(signer)?);
         }
-        self.monitor.apply_events(&self.batch.unit.events, &self.bank);
-        self.journal.enter(LockPhase::Committing);
-        writer.write(mem::take(&mut self.batch))?;
-        self.in_transaction = false;
         Ok(())
     }
 }

@@ -12,6 +12,7 @@ use hundi_gateway_storage::journal::{StoreError, Unit};
 use hundi_gateway_types::base::bounds::{UNIT_EVENTS_MAX, WRITER_QUEUE_MAX};
 use hundi_journal::event::Event;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::{io, mem};
 use tokio::sync::{mpsc, oneshot};
 use tracing::Span;
@@ -66,7 +67,11 @@ enum Job {
 }
 
 /// Handle to the journal writer thread.
-pub(crate) struct Writer(Worker<Job, Result<(), StoreError>>);
+pub(crate) struct Writer {
+    worker: Worker<Job, Result<(), StoreError>>,
+    /// The number of queued batches that are not committed yet.
+    uncommitted: Arc<AtomicUsize>,
+}
 
 /// Reason that the writer thread exited.
 #[derive(Debug)]
@@ -90,12 +95,15 @@ impl Writer {
         publish: Publish,
     ) -> io::Result<Self> {
         let watch = Arc::clone(&monitor);
-        let work = move |inbox| WriterState { ahead, append, monitor, publish }.work(inbox);
+        let uncommitted = Arc::default();
+        let state =
+            WriterState { ahead, append, monitor, publish, uncommitted: Arc::clone(&uncommitted) };
+        let work = move |inbox| state.work(inbox);
         let worker = Worker::start("write", WRITER_QUEUE_MAX, work)?;
         if let Ok(jobs) = worker.jobs() {
             watch.watch_queue(Queue::from_channel("write", jobs));
         }
-        Ok(Self(worker))
+        Ok(Self { worker, uncommitted })
     }
 
     /// Queues events to be written while their transaction is still open. They are committed with
@@ -106,7 +114,13 @@ impl Writer {
 
     /// Queues a batch for commit. Its replies are sent afterwards.
     pub(crate) fn write(&mut self, batch: Batch) -> Result<(), WriterError> {
+        self.uncommitted.fetch_add(1, Ordering::AcqRel);
         self.enqueue(Job::Write(batch))
+    }
+
+    /// Whether every queued batch is committed.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.uncommitted.load(Ordering::Acquire) == 0
     }
 
     /// Queues a callback to run once all earlier batches are committed.
@@ -119,6 +133,9 @@ impl Writer {
 
     /// Blocks until all queued batches are committed.
     pub(crate) fn flush(&mut self) -> Result<(), WriterError> {
+        if self.is_idle() {
+            return Ok(());
+        }
         let (done, settled) = oneshot::channel();
         self.after_commit(move || {
             // Sending fails only if the caller has stopped waiting.
@@ -128,11 +145,11 @@ impl Writer {
     }
 
     fn enqueue(&mut self, job: Job) -> Result<(), WriterError> {
-        self.0.enqueue(job).map_err(|_| self.exit_error())
+        self.worker.enqueue(job).map_err(|_| self.exit_error())
     }
 
     fn exit_error(&mut self) -> WriterError {
-        match self.0.join() {
+        match self.worker.join() {
             Some(Err(error)) => WriterError::Store(error),
             _ => WriterError::WorkerDied,
         }
@@ -144,6 +161,7 @@ struct WriterState<B, A> {
     append: A,
     monitor: Arc<Monitor>,
     publish: Publish,
+    uncommitted: Arc<AtomicUsize>,
 }
 
 impl<B: Fn(&[Event]), A: Fn(&Unit) -> Result<(), StoreError>> WriterState<B, A> {
@@ -167,9 +185,13 @@ impl<B: Fn(&[Event]), A: Fn(&Unit) -> Result<(), StoreError>> WriterState<B, A> 
                     continue;
                 }
             };
+            let mut count = 1;
             while batch.unit.events.len() < UNIT_EVENTS_MAX {
                 match inbox.try_recv() {
-                    Ok(Job::Write(more)) => batch.join(more),
+                    Ok(Job::Write(more)) => {
+                        batch.join(more);
+                        count += 1;
+                    }
                     Ok(other) => {
                         next = Some(other);
                         break;
@@ -178,6 +200,7 @@ impl<B: Fn(&[Event]), A: Fn(&Unit) -> Result<(), StoreError>> WriterState<B, A> 
                 }
             }
             self.write(batch)?;
+            self.uncommitted.fetch_sub(count, Ordering::AcqRel);
         }
         Ok(())
     }
@@ -288,7 +311,7 @@ mod tests {
 
         disk.end.send(Ok(())).unwrap();
         assert!(disk.writer.flush().is_ok());
-        assert!(done.try_recv().is_ok() && second_answer.try_recv().is_ok());
+        assert!(done.recv().is_ok() && second_answer.try_recv().is_ok());
         assert!(third_answer.blocking_recv().unwrap().is_ok());
     }
 

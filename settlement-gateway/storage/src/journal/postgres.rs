@@ -258,16 +258,16 @@ impl Postgres {
 
     /// Runs `begin`, a step in starting a journal transaction, and returns the events that it read
     /// from other gateways. Retries transient errors, which is safe as nothing is written yet.
-    fn begin_with(
+    fn begin_with<T>(
         &self,
-        begin: impl AsyncFn(&mut Writer) -> Result<Option<Unit>, PgError>,
-    ) -> Result<Vec<Unit>, StoreError> {
+        begin: impl AsyncFn(&mut Writer) -> Result<T, PgError>,
+    ) -> Result<T, StoreError> {
         let until = Instant::now() + self.connector.timeout;
         let mut writer = self.writer.lock().unwrap_or_else(PoisonError::into_inner);
         self.handle.block_on(async {
             loop {
                 match begin(&mut writer).await {
-                    Ok(news) => return Ok(news.into_iter().collect()),
+                    Ok(news) => return Ok(news),
                     Err(trouble) if trouble.is_transient() && Instant::now() < until => {
                         tracing::debug!(%trouble, "retrying the start of a unit of work");
                         tokio::time::sleep(RETRY_DELAY).await;
@@ -374,12 +374,17 @@ impl JournalStore for Postgres {
         self.with_retry(async |session| session.try_execute(DISK_PROBE).await).map(drop)
     }
 
+    fn follow(&self, known: u64) -> Result<(Vec<Unit>, bool), StoreError> {
+        let (unit, is_all) = self.begin_with(async |writer| writer.follow(known).await)?;
+        Ok((Vec::from_iter(unit), is_all))
+    }
+
     fn news(&self, known: u64) -> Result<Vec<Unit>, StoreError> {
-        self.begin_with(async |writer| writer.catch_up(known).await)
+        self.begin_with(async |writer| writer.catch_up(known).await).map(Vec::from_iter)
     }
 
     fn begin(&self, known: u64) -> Result<Vec<Unit>, StoreError> {
-        self.begin_with(async |writer| writer.begin(known).await)
+        self.begin_with(async |writer| writer.begin(known).await).map(Vec::from_iter)
     }
 
     fn enter(&self, phase: LockPhase) {

@@ -5,6 +5,7 @@
 use super::block_on;
 use super::proxy::Proxy;
 use hundi_gateway::app::{self, BuildError};
+use hundi_gateway_runtime::bank::{archiver, task};
 use hundi_gateway_runtime::config::settings::{RawSetting, Settings};
 use hundi_gateway_runtime::conformance::gateway::TestGateway;
 use hundi_gateway_runtime::conformance::{keeps_what_it_acknowledged, shared};
@@ -15,7 +16,7 @@ use hundi_gateway_runtime::recovery::rebuild::{
 };
 use hundi_gateway_storage::db::conformance::{check_back_office, keeps_invitations, keeps_people};
 use hundi_gateway_storage::db::sqlite::Sqlite;
-use hundi_gateway_storage::fixtures::{Person, SeededRng, founding, network};
+use hundi_gateway_storage::fixtures::{self, Person, SeededRng, founding, network};
 use hundi_gateway_storage::journal::embedded::Embedded;
 use hundi_gateway_storage::journal::postgres::{Address, Options, Postgres};
 use hundi_gateway_storage::journal::{JournalStore, StoreError, Unit};
@@ -99,6 +100,27 @@ fn journal_keeps_acknowledged_writes() {
     let proxy = Proxy::start(server.dir());
     keeps_what_it_acknowledged(1, 80, &|| open(&address(proxy.dir())));
     assert!(proxy.largest() <= MESSAGE_BYTES_MAX, "{} bytes at once", proxy.largest());
+}
+
+#[test]
+#[ignore = "postgres: needs postgres"]
+fn query_sees_another_gateways_commit_while_that_gateway_holds_the_write_lock() {
+    let (_server, address) = server();
+    let mut first = TestGateway::load(open(&address)).unwrap();
+    first.decide([1; 32], &founding()).unwrap();
+    let journal = open(&address);
+    let loaded = archiver::load(&journal, &network(), fixtures::BANK).unwrap();
+    first.decide([1; 32], &Person::new(1).joining()).unwrap();
+    first.journal.begin(first.bank.events()).unwrap();
+    let seen = block_on(async {
+        let (publish, _published) = tokio::sync::mpsc::channel(8);
+        let (second, thread) = task::start(loaded, fixtures::keys(), journal, publish);
+        let seen = second.ask(|bank| bank.events()).await;
+        second.stop().await;
+        thread.await.unwrap().unwrap();
+        seen
+    });
+    assert_eq!(seen.unwrap(), first.bank.events());
 }
 
 #[test]

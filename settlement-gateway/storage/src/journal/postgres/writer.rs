@@ -101,6 +101,26 @@ impl Writer {
         self.seen = (0, 0);
     }
 
+    /// See [`crate::journal::JournalStore::follow`].
+    pub(super) async fn follow(&mut self, known: u64) -> Result<(Option<Unit>, bool), PgError> {
+        let mut session = self.session().await?;
+        let news = fetch_new_rows(&mut session, known).await?;
+        let is_all = news.chunks.len() < CATCH_UP_ROWS as usize;
+        let is_new = !news.chunks.is_empty();
+        let confirms = is_all && (is_new || self.replicated != self.seen || self.seen.0 != known);
+        if confirms && session.has_standby() {
+            session.within(session.client.batch_execute("BEGIN")).await?;
+            session.confirm_reads().await?;
+        }
+        self.session = Some(session);
+        self.alone = self.alone.filter(|_| !is_new);
+        let unit = self.accept_new_rows(known, None, news)?;
+        if confirms {
+            self.replicated = self.seen;
+        }
+        Ok((unit, is_all))
+    }
+
     /// Returns the next events from other gateways while queuing for the write lock. Returns `None`
     /// once a unit of work can begin.
     pub(super) async fn catch_up(&mut self, known: u64) -> Result<Option<Unit>, PgError> {
