@@ -10,6 +10,7 @@ use crate::limits::{ANSWER_SOON_MS, PUBLISH_ITEMS_MAX};
 use crate::output::Payload;
 use crate::step::Step;
 use alloc::vec::Vec;
+use hundi_ledger::id::Serial;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::Replica;
 use hundi_ledger::sync::{Out, TAG_ITEM};
@@ -80,15 +81,22 @@ impl Links {
         step.send(id, Payload::Message(message));
     }
 
-    /// Schedules an early sync session to acknowledge a payment that a gateway has pushed, even if
-    /// it is already known. Otherwise a phone on mobile data would disconnect first, and be sent
-    /// the payment again on every connection.
+    /// Schedules an early sync session to acknowledge a gateway's notification, even if its payments
+    /// are known. Otherwise a phone on mobile data would disconnect first, and be sent it again on
+    /// every connection. One about sales with receipts has no entries, but has enrolment grants.
     pub(super) fn confirm_notification(&mut self, now_ms: u64, id: LinkId, message: &[u8]) {
         let is_idle = self.links.get(&id).is_some_and(|link| link.session.is_none());
         let item =
             message.strip_prefix(&[TAG_ITEM]).filter(|_| is_idle && self.is_scoped_to_self(id));
-        if item.is_some_and(|item| matches!(Item::decode(&self.network, item), Ok(Item::Entry(_))))
-        {
+        let item = item.filter(|it| Item::as_checkpoint(it).is_none());
+        let is_notification = match item.map(|it| Item::decode(&self.network, it)) {
+            Some(Ok(Item::Entry(_))) => true,
+            Some(Ok(Item::Grant(it))) => {
+                it.serial == Serial::ENROLMENT && Some(it.author) != self.own
+            }
+            _ => false,
+        };
+        if is_notification {
             self.sync_soon(now_ms, id);
         }
     }

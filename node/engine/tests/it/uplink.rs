@@ -81,14 +81,20 @@ fn relaying_phone_uploads_payments_and_brings_back_outcomes() {
 
 #[test]
 fn shop_promptly_acknowledges_notification_of_payment_it_already_holds() {
-    let (mut world, [gateway, _, shop], payments) = market();
-    let key = Key::Entry(author(PAYERS.start), payments[0]);
-    let items = vec![world.devices[shop].store.items[&key].clone()];
-    let link = world.connect_uplink(shop, gateway);
-    world.pass(2);
-    world.command(gateway, Command::Tell(ask::Tell { link, items }));
-    world.pass(1);
-    assert_eq!(world.devices[gateway].engine.peers()[0].told, 1);
+    for has_entry in [true, false] {
+        let (mut world, [gateway, _, shop], payments) = market();
+        let payer = author(PAYERS.start);
+        let key = match has_entry {
+            true => Key::Entry(payer, payments[0]),
+            false => Key::Grant(payer, hundi_ledger::id::Serial::ENROLMENT),
+        };
+        let items = vec![world.devices[shop].store.items[&key].clone()];
+        let link = world.connect_uplink(shop, gateway);
+        world.pass(2);
+        world.command(gateway, Command::Tell(ask::Tell { link, items }));
+        world.pass(1);
+        assert_eq!(world.devices[gateway].engine.peers()[0].told, 1);
+    }
 }
 
 /// Creates a gateway, a payer and a shop. The payer's payment went straight to the bank and was

@@ -137,6 +137,8 @@ pub(super) struct Driver {
     ended: Option<oneshot::Sender<Infallible>>,
     /// The link of the message that the engine is handling.
     source: Option<LinkId>,
+    /// Whether the engine is storing what this node's bank has just signed, which is no news to it.
+    is_publishing_own: bool,
 }
 
 impl Driver {
@@ -181,6 +183,7 @@ impl Driver {
             unreadable: None,
             ended: None,
             source: None,
+            is_publishing_own: false,
         }
     }
 
@@ -308,7 +311,9 @@ impl Driver {
                 let signatures =
                     self.engine.upcoming_signatures(items.iter().map(Vec::as_slice), &self.overlay);
                 self.engine.verifier().assume_valid(signatures);
+                self.is_publishing_own = true;
                 self.command(ask::Publish { items }.into(), reply).await;
+                self.is_publishing_own = false;
             }
             Request::Noted { command, note, reply } => {
                 self.commands += 1;
@@ -551,6 +556,10 @@ impl Driver {
             Output::Answer { after, id, answer } => {
                 self.defer(after, Some(Action::Answer(id, answer)));
             }
+            Output::Event {
+                event: Event::ItemNew { key: Key::Grant(..) | Key::Checkpoint(_) },
+                ..
+            } if self.is_publishing_own => {}
             Output::Event { after, event } => {
                 route_log::entry(&self.engine, &event, self.source);
                 let item = match &event {

@@ -125,7 +125,7 @@ impl Store {
             |offset| CommitError::Read(ReadError::Corrupt { path: segment.path.clone(), offset });
         let mut copies: Vec<LiveRecord> = Vec::new();
         let mut obsolete: Vec<(Vec<u8>, Vec<u8>)> = Vec::new();
-        let mut walk = segment.walk(offset, sequence);
+        let (mut walk, mut pages) = (segment.walk(offset, sequence), Draft::new(&self.index));
         let mut at_end = writer.used.get(&id).copied().unwrap_or(0) == 0;
         while !at_end && walk.offset - offset < STEP_BYTES {
             let from = walk.offset;
@@ -134,7 +134,13 @@ impl Store {
                 Step::Broken => return Err(corrupt(from)),
                 Step::Frame(frame) => {
                     let whole = frame.records(|at, record| {
-                        self.classify_record(&segment, at, record, &mut copies, &mut obsolete)
+                        let found = pages.get(record.subject, record.key);
+                        let found = found.map_err(|error| self.index_error(error))?;
+                        let current = found.filter(|it| (it.segment, it.offset) == (id, at));
+                        if let Some(item) = current.filter(|_| record.kind != Kind::Retire) {
+                            self.classify_record(&item, record, &mut copies, &mut obsolete);
+                        }
+                        Ok::<_, CommitError>(())
                     })?;
                     if !whole {
                         return Err(corrupt(from));
@@ -189,27 +195,16 @@ impl Store {
         self.drop_segment(writer, &segment)
     }
 
-    /// Classifies a record of the segment being rewritten: copy it, drop its obsolete tombstone, or
-    /// skip it.
+    /// Classifies a record that the index refers to: copy it, or drop it as an obsolete tombstone.
     fn classify_record(
         &self,
-        segment: &Segment,
-        at: u64,
-        record: Record<'_>,
+        item: &index::Item,
+        Record { kind, subject, key, value }: Record<'_>,
         copies: &mut Vec<LiveRecord>,
         obsolete: &mut Vec<(Vec<u8>, Vec<u8>)>,
-    ) -> Result<(), CommitError> {
-        let Record { kind, subject, key, value } = record;
-        if kind == Kind::Retire {
-            return Ok(());
-        }
-        let item = index::find_item(&self.index, subject, key);
-        let Some(item) = item.map_err(|error| self.index_error(error))? else { return Ok(()) };
-        if item.segment != segment.id() || item.offset != at {
-            return Ok(());
-        }
+    ) {
         match item.deleted {
-            Some(last) if !self.has_segment_in(item.first, last, segment.id()) => {
+            Some(last) if !self.has_segment_in(item.first, last, item.segment) => {
                 obsolete.push((subject.to_vec(), key.to_vec()));
             }
             _ => copies.push(LiveRecord {
@@ -219,7 +214,6 @@ impl Store {
                 value: value.to_vec(),
             }),
         }
-        Ok(())
     }
 
     /// Returns whether a segment other than `except` exists in `first..=last`.
