@@ -54,6 +54,8 @@ fn welcome<'d>(bank: &Process, driver: &'d Driver, name: &str) -> Window<'d> {
     phone.has_name().unwrap();
     let has_rails = || Ok(phone.run("return 'rails' in localStorage")? == true);
     phone.until(has_rails, "the bank's rails").unwrap();
+    // The offer of a recovery code would take the place of the last payment on the till.
+    phone.run("localStorage.setItem('recovery-offered', 'yes')").unwrap();
     phone
 }
 
