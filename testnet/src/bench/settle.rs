@@ -191,16 +191,6 @@ pub fn run(args: &SettleArgs) -> Result<Report> {
     Ok(run.facts.report(Ceiling::of(&run.rounds), progress.elapsed_ms()))
 }
 
-/// Measures the engine's throughput for single-payment submissions from `authors` payers, as the
-/// `batches` case does.
-pub(super) fn single_submissions_per_s(authors: usize) -> Result<u64> {
-    const PAYMENTS_EACH: usize = 8;
-    let dir = directory(None)?;
-    let world = World::new(dir.path(), 1, authors, authors * PAYMENTS_EACH)?;
-    let (engine, measured) = (warm_engine(&world, dir.path())?, authors..world.items.len());
-    Ok(load::closed_loop(&engine, &world.items, measured, (1, CLIENTS), ROW_DURATION)?.per_s())
-}
-
 /// Starts a settlement engine and submits each payer's first payment, which warms the engine's
 /// cache of ECDH shared secrets.
 fn warm_engine(world: &World, dir: &Path) -> Result<Engine> {

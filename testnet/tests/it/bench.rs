@@ -108,7 +108,7 @@ fn mesh_bench_reports_latency_under_load() {
     assert_eq!((number(load, "phones"), &report["sizes"]), (8, &Value::Null));
     assert!(number(load, "p95_ms") >= number(load, "p50_ms").max(1), "{report}");
     assert_eq!(number(load, "payments"), 4 * number(load, "renewals").max(7));
-    assert!(load["ratio_to_engine"].is_number(), "{report}");
+    assert!(load["gateway_signature_checks_per_payment"].is_number(), "{report}");
 }
 
 /// Connects enough phones, over real sockets, that the gateway must send each only the records that

@@ -1,20 +1,28 @@
 //! Measures end-to-end throughput and latency on a market day. Every twelve hours of the clock, each
 //! wallet connects to a gateway process over a WebSocket, renews its limit, and pays shops face to
 //! face. Payer and shop both upload each payment, the shop with its receipt.
+//!
+//! The gateway's cost is counted until it is idle, and is given in single signature checks. Those are
+//! timed between the rounds, because the machine's speed drifts.
 
 use super::MeshArgs;
 use super::crowd::{Crowd, Workload, cpu_time, enrol};
 use crate::bench::customer_api::hundredths;
-use crate::bench::settle;
+use crate::bench::measure::thread_ns;
 use crate::town::expect::Expectations;
 use crate::town::process::Process;
 use crate::town::progress::Progress;
 use anyhow::{Result, ensure};
 use hundi_kit::{Node, own_address};
+use hundi_ledger::id::Hash;
+use hundi_ledger::sign::{SecretKey, verify};
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 
-const RATIO_PERCENT_MIN: u64 = 50;
+/// The recorded cost in `docs/benchmarks/mesh.md`, and a quarter for noise.
+const SIGNATURE_CHECKS_MAX: u64 = 46;
+/// The most that a payment in the second half of a run may cost, in percent of one in the first.
+const GROWTH_PERCENT_MAX: u64 = 125;
 const P95_MS_MAX: u64 = 1_200;
 
 /// File descriptors that a process needs in addition to its sockets.
@@ -25,6 +33,11 @@ const PAYMENTS_PER_HALF_DAY: u32 = 4;
 /// Slightly more than the age at which a wallet renews.
 const HALF_DAY: Duration = Duration::from_secs(12 * 3_600 + 60);
 
+/// The gateway is idle once it uses less than a twentieth of this time. That spans a round of notices
+/// and their acknowledgement.
+const IDLE_WINDOW: Duration = Duration::from_secs(2);
+const CHECKS_PER_ROUND: u64 = 64;
+
 /// Totals over half days.
 #[derive(Default)]
 struct Totals {
@@ -34,6 +47,9 @@ struct Totals {
     paying_cpu: Duration,
     renewing: Duration,
     settling: Duration,
+    elapsed: Duration,
+    checks: u64,
+    checks_ns: u64,
 }
 
 impl Totals {
@@ -50,10 +66,61 @@ impl Totals {
             let (count, time) = crowd.pay_round().await?;
             self.payments += count;
             self.settling += time;
+            self.time_signature_checks()?;
         }
         self.paying_cpu += cpu_time(gateway.pid())? - cpu;
         Ok(())
     }
+
+    fn add(&mut self, other: &Self) {
+        self.payments += other.payments;
+        self.renewals += other.renewals;
+        self.paying_cpu += other.paying_cpu;
+        self.renewing += other.renewing;
+        self.settling += other.settling;
+        self.elapsed += other.elapsed;
+        self.checks += other.checks;
+        self.checks_ns += other.checks_ns;
+    }
+
+    fn time_signature_checks(&mut self) -> Result<()> {
+        let (key, id) = (SecretKey::from_seed(&[1; 32]), Hash([2; 32]));
+        let (public, signature, from) = (key.public(), key.sign(&id), thread_ns());
+        (0..CHECKS_PER_ROUND).try_for_each(|_| verify(&public, &id, &signature))?;
+        self.checks += CHECKS_PER_ROUND;
+        self.checks_ns += thread_ns() - from;
+        Ok(())
+    }
+
+    /// Runs half days for `duration`, and waits until the gateway is idle. Returns its CPU time.
+    async fn add_for(
+        &mut self,
+        duration: Duration,
+        crowd: &mut Crowd,
+        gateway: &Process,
+    ) -> Result<Duration> {
+        let (begun, before) = (Instant::now(), cpu_time(gateway.pid())?);
+        while begun.elapsed() < duration {
+            self.add_half_day(crowd, gateway).await?;
+        }
+        self.elapsed += begun.elapsed();
+        wait_until_idle(crowd).await?;
+        Ok(cpu_time(gateway.pid())? - before)
+    }
+
+    /// Converts the CPU time of these payments to hundredths of a signature check for each.
+    fn in_checks(&self, cpu: Duration) -> u64 {
+        let check_ns = self.checks_ns / self.checks.max(1);
+        cpu.as_nanos() as u64 * 100 / (self.payments * check_ns).max(1)
+    }
+}
+
+async fn wait_until_idle(crowd: &mut Crowd) -> Result<()> {
+    let begun = Instant::now();
+    while crowd.run_phase(Workload::Idle, IDLE_WINDOW).await?.gateway_cpu > IDLE_WINDOW / 20 {
+        ensure!(begun.elapsed() < IDLE_WINDOW * 60, "the gateway is still busy two minutes later");
+    }
+    Ok(())
 }
 
 /// Runs the load case, and returns the results as JSON.
@@ -68,8 +135,6 @@ pub(super) fn run(
         hundi_node::serve::open_files() >= needed,
         "{count} phones need {needed} open files: raise `ulimit -Hn`, or lower --phones"
     );
-    progress.say("load: the engine in-process");
-    let engine_per_s = settle::single_submissions_per_s(count as usize)?;
     progress.say(&format!("load: enrolling {count} phones"));
     let dir = tempfile::tempdir()?;
     let home = dir.path().join("bank");
@@ -84,41 +149,42 @@ pub(super) fn run(
     for _ in 0..args.history.div_ceil(PAYMENTS_PER_HALF_DAY) {
         runtime.block_on(Totals::default().add_half_day(&mut crowd, &gateway))?;
     }
+    runtime.block_on(wait_until_idle(&mut crowd))?;
     progress.say("load: at peak");
-    let (mut peak, begun, cpu) = (Totals::default(), Instant::now(), cpu_time(gateway.pid())?);
-    let phones_cpu = cpu_time(std::process::id())?;
-    while begun.elapsed() < duration {
-        runtime.block_on(peak.add_half_day(&mut crowd, &gateway))?;
-    }
+    let (mut peak, phones_cpu) = (Totals::default(), cpu_time(std::process::id())?);
+    let first_cpu = runtime.block_on(peak.add_for(duration / 2, &mut crowd, &gateway))?;
+    let first_half = peak.in_checks(first_cpu);
+    let mut second = Totals::default();
+    let second_cpu = runtime.block_on(second.add_for(duration / 2, &mut crowd, &gateway))?;
+    let growth_percent = second.in_checks(second_cpu) * 100 / first_half.max(1);
+    peak.add(&second);
+    let (cpu, phones_cpu) = (first_cpu + second_cpu, cpu_time(std::process::id())? - phones_cpu);
     let rate = |time: Duration| peak.payments * 1_000 / time.as_millis().max(1) as u64;
-    let (per_s, signed_per_s) = (rate(peak.settling + peak.renewing), rate(begun.elapsed()));
-    let phones_cpu = cpu_time(std::process::id())? - phones_cpu;
-    let cpu = cpu_time(gateway.pid())? - cpu;
-    progress.say("load: at half of that, and idle");
-    let half = runtime
-        .block_on(crowd.run_phase(Workload::PerSecond(signed_per_s.div_ceil(2)), duration))?;
-    let idle = runtime.block_on(crowd.run_phase(Workload::Idle, duration))?;
+    let steady_per_s = rate(peak.elapsed).div_ceil(2);
+    progress.say("load: at half of that");
+    let half =
+        runtime.block_on(crowd.run_phase(Workload::PerSecond(steady_per_s), duration / 4))?;
     let settled = gateway.client().get::<Value>("/v1/status")?["settled"].as_u64();
     ensure!(settled >= Some(peak.payments + half.count), "the bank lacks settled payments");
-    let ratio_percent = per_s * 100 / engine_per_s.max(1);
-    expectations.at_least("load_percent_of_engine", ratio_percent, RATIO_PERCENT_MIN);
+    expectations.at_most("load_signature_checks", peak.in_checks(cpu) / 100, SIGNATURE_CHECKS_MAX);
+    expectations.at_most("load_growth_percent", growth_percent, GROWTH_PERCENT_MAX);
     expectations.at_most("load_p95_ms", half.p95_ms, P95_MS_MAX);
     let each = |cpu: Duration| cpu.as_micros() / u128::from(peak.payments.max(1));
     Ok(json!({
         "phones": count,
         "payments": peak.payments,
         "renewals": peak.renewals,
-        "per_s": per_s,
+        "per_s": rate(peak.settling + peak.renewing),
         "per_s_alone": rate(peak.settling),
-        "latency_at_per_s": signed_per_s.div_ceil(2),
-        "engine_per_s": engine_per_s,
-        "ratio_to_engine": hundredths(ratio_percent),
+        "latency_at_per_s": steady_per_s,
         "p50_ms": half.p50_ms,
         "p95_ms": half.p95_ms,
+        "signature_check_ns": peak.checks_ns / peak.checks.max(1),
+        "gateway_signature_checks_per_payment": hundredths(peak.in_checks(cpu)),
         "gateway_cpu_us_per_payment": each(cpu),
         "gateway_cpu_us_per_payment_alone": each(peak.paying_cpu),
+        "second_half_percent_of_first": growth_percent,
         "phones_cpu_us_per_payment": each(phones_cpu),
-        "gateway_idle_cpu_percent": idle.gateway_cpu.as_millis() * 100 / duration.as_millis(),
         "gateway_memory_kb": gateway.resident_kb()?,
     }))
 }
