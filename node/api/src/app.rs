@@ -179,13 +179,16 @@ pub enum RefreshPart {
 pub struct Refresh {
     /// The only part to update. By default, both are.
     pub only: Option<RefreshPart>,
+    /// Whether to leave the account, with its statement, out of the response.
+    #[serde(default)]
+    pub brief: bool,
 }
 
 /// The result of a [`Refresh`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 pub struct Refreshed {
-    /// The response of `POST /v1/account`, unless only the payments were updated.
+    /// The response of `POST /v1/account`, unless only the payments were updated, or `brief` is set.
     #[cfg_attr(feature = "describe", schema(value_type = Option<crate::phone_wallet::Account>))]
     pub account: Option<Value>,
     /// The event cursor after the update.

@@ -63,10 +63,10 @@ pub(crate) fn routes<D: Driver>(driver: D) -> D {
         })
 }
 
-async fn refresh(host: Host, Refresh { only, .. }: Refresh) -> Result<Refreshed, WalletError> {
+async fn refresh(host: Host, Refresh { only, brief }: Refresh) -> Result<Refreshed, WalletError> {
     let mut refreshed = Refreshed::default();
     if only != Some(RefreshPart::Payments) {
-        refreshed.account = Some(funds::fetch_account(&host, None).await?);
+        refreshed.account = Some(funds::fetch_account(&host, None).await?).filter(|_| !brief);
     }
     if only != Some(RefreshPart::Account) {
         lines::fetch_new(&host).await?;

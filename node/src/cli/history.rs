@@ -3,6 +3,7 @@
 use super::account::{TEXT_MAX, sanitise};
 use super::wallet::daemon_time;
 use hundi_api::Done;
+use hundi_api::app::Refresh;
 use hundi_api::cover::{CoveredHistory, CoveredPayment};
 use hundi_api::payment::{PaymentStatus, StatusReason};
 use hundi_api::phone_wallet::Phone;
@@ -17,7 +18,8 @@ const NAME_MAX: usize = 30;
 /// Has the daemon fetch the account, if it is connected to its bank. Returns whether it did.
 pub(super) fn refresh(client: &Client) -> bool {
     let phone = client.get::<Option<Phone>>("/v1/phone").ok().flatten();
-    phone.is_some_and(|it| it.online) && client.post::<Done>("/v1/wallet/refresh", &Done {}).is_ok()
+    let all = Refresh { only: None, brief: true };
+    phone.is_some_and(|it| it.online) && client.post::<Done>("/v1/wallet/refresh", &all).is_ok()
 }
 
 /// Returns the device's own pending payments.
