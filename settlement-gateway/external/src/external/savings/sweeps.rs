@@ -73,14 +73,15 @@ async fn start(app: &Arc<Service>, sweep: &Sweep, day: Date) -> Result<(), Probl
     Ok(())
 }
 
-async fn run_one(app: Arc<Service>, sweep: Sweep, day: Date) -> Result<(), Problem> {
-    match start(&app, &sweep, day).await {
+/// Dates the sweep by its run's start `at`. One that ended after midnight would skip the next night.
+async fn run_one(app: Arc<Service>, sweep: Sweep, at: u64) -> Result<(), Problem> {
+    match start(&app, &sweep, app.state.config.zone.day(at)).await {
         Err(problem) if problem.is_server_error() => return Err(problem),
         // A paused or indebted account, for example. Its money waits for the next night.
         Err(problem) => tracing::info!(?problem, "skipped a sweep to savings"),
         Ok(()) => {}
     }
-    let done = Sweep { at: app.clock.now(), ..sweep.clone() };
+    let done = Sweep { at, ..sweep.clone() };
     app.with_db(move |db| SWEEPS.replace(db, &sweep.account, &sweep, &done).map(drop)).await
 }
 
@@ -89,15 +90,16 @@ fn is_due(last: Date, today: Date) -> bool {
     last != today && today.tomorrow().ok() != Some(last)
 }
 
-/// Runs the sweeps that have not run on `day`. Returns whether all have now.
-async fn run_all(app: &Arc<Service>, day: Date) -> Result<bool, Problem> {
+/// Runs the sweeps that have not run on the day of `now`. Returns whether all have then.
+async fn run_all(app: &Arc<Service>, now: u64) -> Result<bool, Problem> {
+    let day = app.state.config.zone.day(now);
     let (mut after, mut is_done) = (Vec::new(), writable_time(app).await?.is_some());
     loop {
         let page = app.with_db(move |db| SWEEPS.after(db, &after)).await?;
         let Some((last, _)) = page.last() else { return Ok(is_done) };
         after = last.clone();
         let due = page.into_iter().filter(|(_, it)| is_due(app.state.config.zone.day(it.at), day));
-        let runs = Vec::from_iter(due.map(|(_, sweep)| run_one(Arc::clone(app), sweep, day)));
+        let runs = Vec::from_iter(due.map(|(_, sweep)| run_one(Arc::clone(app), sweep, now)));
         let results: Vec<_> = stream::iter(runs).buffer_unordered(CONCURRENCY).collect().await;
         if let Some(problem) = results.into_iter().find_map(Result::err) {
             tracing::warn!(?problem, "a sweep to savings failed; will retry");
@@ -114,7 +116,7 @@ pub(in crate::external) async fn run(app: Arc<Service>) {
         let day = app.state.config.zone.day(now);
         if finished != Some(day) && now.abs_diff(tried_at) >= RETRY_SECONDS {
             tried_at = now;
-            match Box::pin(run_all(&app, day)).await {
+            match Box::pin(run_all(&app, now)).await {
                 Ok(true) => finished = Some(day),
                 other => tracing::debug!(?other, "some sweeps to savings are not done; will retry"),
             }
