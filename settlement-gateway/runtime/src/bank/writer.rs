@@ -69,8 +69,8 @@ enum Job {
 /// Handle to the journal writer thread.
 pub(crate) struct Writer {
     worker: Worker<Job, Result<(), StoreError>>,
-    /// The number of queued batches that are not committed yet.
-    uncommitted: Arc<AtomicUsize>,
+    /// The number of queued batches and callbacks that are not done yet.
+    unfinished: Arc<AtomicUsize>,
 }
 
 /// Reason that the writer thread exited.
@@ -95,15 +95,15 @@ impl Writer {
         publish: Publish,
     ) -> io::Result<Self> {
         let watch = Arc::clone(&monitor);
-        let uncommitted = Arc::default();
+        let unfinished = Arc::default();
         let state =
-            WriterState { ahead, append, monitor, publish, uncommitted: Arc::clone(&uncommitted) };
+            WriterState { ahead, append, monitor, publish, unfinished: Arc::clone(&unfinished) };
         let work = move |inbox| state.work(inbox);
         let worker = Worker::start("write", WRITER_QUEUE_MAX, work)?;
         if let Ok(jobs) = worker.jobs() {
             watch.watch_queue(Queue::from_channel("write", jobs));
         }
-        Ok(Self { worker, uncommitted })
+        Ok(Self { worker, unfinished })
     }
 
     /// Queues events to be written while their transaction is still open. They are committed with
@@ -114,13 +114,13 @@ impl Writer {
 
     /// Queues a batch for commit. Its replies are sent afterwards.
     pub(crate) fn write(&mut self, batch: Batch) -> Result<(), WriterError> {
-        self.uncommitted.fetch_add(1, Ordering::AcqRel);
+        self.unfinished.fetch_add(1, Ordering::AcqRel);
         self.enqueue(Job::Write(batch))
     }
 
-    /// Whether every queued batch is committed.
+    /// Whether every queued batch is committed, and every callback has run.
     pub(crate) fn is_idle(&self) -> bool {
-        self.uncommitted.load(Ordering::Acquire) == 0
+        self.unfinished.load(Ordering::Acquire) == 0
     }
 
     /// Queues a callback to run once all earlier batches are committed.
@@ -128,10 +128,11 @@ impl Writer {
         &mut self,
         work: impl FnOnce() + Send + 'static,
     ) -> Result<(), WriterError> {
+        self.unfinished.fetch_add(1, Ordering::AcqRel);
         self.enqueue(Job::Then(Box::new(work)))
     }
 
-    /// Blocks until all queued batches are committed.
+    /// Blocks until all queued batches are committed, and their callbacks have run.
     pub(crate) fn flush(&mut self) -> Result<(), WriterError> {
         if self.is_idle() {
             return Ok(());
@@ -161,7 +162,7 @@ struct WriterState<B, A> {
     append: A,
     monitor: Arc<Monitor>,
     publish: Publish,
-    uncommitted: Arc<AtomicUsize>,
+    unfinished: Arc<AtomicUsize>,
 }
 
 impl<B: Fn(&[Event]), A: Fn(&Unit) -> Result<(), StoreError>> WriterState<B, A> {
@@ -182,6 +183,7 @@ impl<B: Fn(&[Event]), A: Fn(&Unit) -> Result<(), StoreError>> WriterState<B, A> 
                 }
                 Job::Then(work) => {
                     work();
+                    self.unfinished.fetch_sub(1, Ordering::AcqRel);
                     continue;
                 }
             };
@@ -200,7 +202,7 @@ impl<B: Fn(&[Event]), A: Fn(&Unit) -> Result<(), StoreError>> WriterState<B, A> 
                 }
             }
             self.write(batch)?;
-            self.uncommitted.fetch_sub(count, Ordering::AcqRel);
+            self.unfinished.fetch_sub(count, Ordering::AcqRel);
         }
         Ok(())
     }
@@ -311,7 +313,7 @@ mod tests {
 
         disk.end.send(Ok(())).unwrap();
         assert!(disk.writer.flush().is_ok());
-        assert!(done.recv().is_ok() && second_answer.try_recv().is_ok());
+        assert!(done.try_recv().is_ok() && second_answer.try_recv().is_ok());
         assert!(third_answer.blocking_recv().unwrap().is_ok());
     }
 
