@@ -59,6 +59,7 @@ impl<'a> Device<'a> {
     fn handle_driver_route(&mut self, which: DriverRoute, body: Value) -> Result<Value, Refusal> {
         let (engine, store) = (self.member.engine(), &*self.log.store);
         match which {
+            DriverRoute::Balance => json_response(&wallet::balance(engine, store, self.at.now())?),
             DriverRoute::History => json_response(&wallet::covered_history(engine, store)),
             DriverRoute::Request => {
                 let hints = self.member.boxes().take(1).map(BoxName::hint).collect();
@@ -153,9 +154,8 @@ impl Driver for RouteDispatch<'_> {
     }
 
     fn own(self, path: &str, _: &str, which: DriverRoute) -> Self {
-        self.route(which != DriverRoute::History, path, |device, _, body| {
-            device.handle_driver_route(which, body)
-        })
+        let is_post = !matches!(which, DriverRoute::Balance | DriverRoute::History);
+        self.route(is_post, path, |device, _, body| device.handle_driver_route(which, body))
     }
 }
 

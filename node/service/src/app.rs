@@ -14,6 +14,7 @@ mod payments;
 mod submissions;
 
 pub use funds::requested_recall;
+pub use history::check_clearings;
 pub(crate) use history::{find, paid_from_account, with_clearing};
 pub use payments::pay_offline;
 

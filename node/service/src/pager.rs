@@ -14,6 +14,11 @@ impl<'a, T> Pager<'a, T> {
         Self { after, limit, id, rows: Vec::new(), has_more: false }
     }
 
+    /// Whether the row `after` has yet to be offered.
+    pub(crate) fn is_seeking(&self) -> bool {
+        self.after.is_some()
+    }
+
     /// Takes the list's next row. Returns whether more are needed.
     pub(crate) fn offer(&mut self, row: T) -> bool {
         match self.after {

@@ -29,7 +29,9 @@ pub type QueryHandler<B, A> = fn(&DeviceView<'_>, B) -> Result<A, Refusal>;
 /// device reaches others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DriverRoute {
-    /// [`wallet::covered_history`], which the daemon paginates.
+    /// [`wallet::balance`], which the daemon precedes with [`app::check_clearings`].
+    Balance,
+    /// [`wallet::covered_history`], likewise. The daemon also paginates it.
     History,
     /// [`wallet::request`], with hints on how the payer can reach this device.
     Request,
@@ -92,9 +94,7 @@ pub trait Driver: Sized {
 /// Registers every wallet route with `driver`.
 pub fn all<D: Driver>(driver: D) -> D {
     app::routes(driver)
-        .read("/v1/balance", "Get the offline limit and payment totals", |it, ()| {
-            wallet::balance(it.engine, it.shelf, it.now)
-        })
+        .own("/v1/balance", "Get the offline limit and payment totals", DriverRoute::Balance)
         .read("/v1/alerts", "Get the age of the list of stopped phones", |it, ()| {
             Ok(wallet::alerts(it.engine, it.now))
         })

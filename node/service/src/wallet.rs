@@ -112,16 +112,26 @@ pub fn balance(engine: &Engine, shelf: &dyn Shelf, now: u32) -> Result<Balance, 
 
 /// Returns what other banks have settled for this device, and its own bank has yet to credit.
 fn uncredited_minor(engine: &Engine, shelf: &dyn Shelf) -> u64 {
-    if engine.replica().trust().network().definition().banks.len() < 2 {
-        return 0;
-    }
     let mut minor = 0_u64;
-    visit_payments(engine, shelf, 0..1, &mut |row| {
+    visit_interbank_payments(engine, shelf, &mut |row| {
         let waiting = row.whole.filter(|it| it.status_reason == Some(StatusReason::Interbank));
         minor = minor.saturating_add(waiting.map_or(0, |it| it.pending_minor));
-        true
     });
     minor
+}
+
+/// Visits the recent payments, unless the network has only one bank.
+pub(crate) fn visit_interbank_payments(
+    engine: &Engine,
+    shelf: &dyn Shelf,
+    visit: &mut dyn FnMut(CoveredPayment),
+) {
+    if engine.replica().trust().network().definition().banks.len() > 1 {
+        visit_payments(engine, shelf, 0..1, &mut |row| {
+            visit(row);
+            true
+        });
+    }
 }
 
 /// Returns how many freezes and double-spend proofs are held at Unix time `now`, and how up to date

@@ -23,7 +23,7 @@ use utoipa::openapi::path::{OperationBuilder, ParameterBuilder, ParameterIn};
 const KEY_HEADER: &str = "Idempotency-Key";
 
 /// A request's `Idempotency-Key` header.
-pub(super) struct IdempotencyKey(Option<String>);
+pub(super) struct IdempotencyKey(pub(super) Option<String>);
 
 impl<S: Sync> FromRequestParts<S> for IdempotencyKey {
     type Rejection = Infallible;

@@ -2,7 +2,7 @@
 
 use super::flow::{self, IdempotencyKey};
 use super::openapi::Routes;
-use super::pagination::{Pagination, StaleCursor};
+use super::pagination::Pagination;
 use super::{ApiError, ApiState, App, Body};
 use crate::daemon::{Daemon, NoBluetooth};
 use crate::phone_listener::BoxName;
@@ -13,7 +13,7 @@ use axum::http::StatusCode;
 use hundi_api::app::ListQuery;
 use hundi_api::codes::{Code, ScanProgress};
 use hundi_api::cover::CoveredHistory;
-use hundi_api::wallet::{NewPaymentRequest, Paid, Pay, Request};
+use hundi_api::wallet::{Balance, NewPaymentRequest, Paid, Pay, Request};
 use hundi_api::{Done, Typed};
 use hundi_engine::{Control, ask};
 use hundi_ledger::request::PARTS_HINT;
@@ -21,6 +21,9 @@ use hundi_service::flow::FlowHandler;
 use hundi_service::routes::{DeviceView, Driver, DriverRoute, QueryHandler};
 use hundi_service::wallet::{self, Order};
 use std::sync::{Arc, PoisonError};
+use std::time::Duration;
+
+const CLEARING_CHECK_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The daemon's route table while the wallet's routes are added to it.
 pub(super) struct WalletRoutes(pub(super) Routes<Arc<ApiState>>);
@@ -95,6 +98,7 @@ impl Driver for WalletRoutes {
 
     fn own(self, path: &str, what: &str, which: DriverRoute) -> Self {
         Self(match which {
+            DriverRoute::Balance => self.0.get(path, what, balance),
             DriverRoute::History => self.0.get(path, what, history),
             DriverRoute::Request => self.0.post(path, what, request),
             DriverRoute::Pay => self.0.post(path, what, pay),
@@ -125,12 +129,27 @@ async fn history(
 ) -> Result<Json<CoveredHistory>, ApiError> {
     let wrong = |asked: QueryRejection| ApiError::new(asked.status(), asked.body_text());
     let Query(window) = window.map_err(wrong)?;
+    check_clearings(&app).await;
     let page = app.daemon.ask(move |engine, shelf| {
-        let (after, limit) = (window.after, window.limit.unwrap_or(usize::MAX));
-        let page = wallet::history_page(engine, shelf, after.as_deref(), limit);
-        page.ok_or(StaleCursor(after.unwrap_or_default()))
+        let limit = window.limit.unwrap_or(usize::MAX);
+        wallet::history_page(engine, shelf, window.after.as_deref(), limit)
     });
-    page.await?.map(Json).map_err(|gone| ApiError::new(StatusCode::NOT_FOUND, gone.to_string()))
+    let stale = "this cursor is no longer in the list: restart from the first page";
+    page.await?.map(Json).ok_or_else(|| ApiError::new(StatusCode::NOT_FOUND, stale))
+}
+
+async fn balance(State(app): App) -> Result<Json<Balance>, ApiError> {
+    check_clearings(&app).await;
+    let now = app.daemon.clock().now_s();
+    Ok(Json(app.daemon.ask(move |engine, shelf| wallet::balance(engine, shelf, now)).await??))
+}
+
+/// Asks the bank about payments from other banks. Without a quick answer, the stored one is used.
+async fn check_clearings(app: &Arc<ApiState>) {
+    let check = flow::run(Arc::clone(app), IdempotencyKey(None), |host| {
+        Box::pin(hundi_service::app::check_clearings(host))
+    });
+    drop(tokio::time::timeout(CLEARING_CHECK_TIMEOUT, check).await);
 }
 
 async fn request(

@@ -2,11 +2,13 @@
 
 use super::{lines, text};
 use crate::Refusal;
+use crate::flow::Host;
 use crate::pager::Pager;
 use crate::routes::DeviceView;
 use crate::wallet;
 use hundi_api::app::{
-    AccountDetails, ListQuery, Source, WalletEvent, WalletEvents, WalletPayment, WalletPayments,
+    AccountDetails, ListQuery, Source, WalletError, WalletEvent, WalletEvents, WalletPayment,
+    WalletPayments,
 };
 use hundi_api::cover::{CoveredPayment, PaymentCover};
 use hundi_api::payment::{self, Leg, Method, PaymentStatus, StatusReason};
@@ -32,7 +34,9 @@ pub(super) fn list(device: &DeviceView<'_>, query: ListQuery) -> Result<WalletPa
     let is_wanted = |it: &CoveredPayment| {
         query.status.is_none() || it.whole.as_ref().map(|it| it.payment_status) == query.status
     };
-    let mut offer = |it: WalletPayment| !is_wanted(&it.row) || pager.offer(it);
+    // The cursor's payment may have changed its status since the previous page.
+    let mut offer =
+        |it: WalletPayment| !(pager.is_seeking() || is_wanted(&it.row)) || pager.offer(it);
     let mut account = Vec::new();
     if query.source != Some(Source::Device) && query.archive.unwrap_or(0) == 0 {
         account = account_rows(device, lines::mentioning(device.engine, ""));
@@ -151,7 +155,9 @@ fn own_row(device: &DeviceView<'_>, id: &str) -> Option<WalletPayment> {
 
 /// A payment that another bank has settled is pending until this device's bank has credited it.
 pub(crate) fn with_clearing(engine: &Engine, mut row: CoveredPayment) -> CoveredPayment {
-    if let Some(whole) = row.whole.as_ref().filter(|_| is_uncredited(engine, &row.payment)) {
+    let is_uncredited =
+        lines::itemised_after(engine).is_some() && may_be_uncredited(engine, &row.payment);
+    if let Some(whole) = row.whole.as_ref().filter(|_| is_uncredited) {
         let id = || row.payment.id.clone();
         let pending = Leg::new(id(), whole.paid_minor, Some(StatusReason::Interbank));
         let unpaid = whole.legs.iter().filter(|it| it.status != PaymentStatus::Succeeded).cloned();
@@ -162,7 +168,23 @@ pub(crate) fn with_clearing(engine: &Engine, mut row: CoveredPayment) -> Covered
     row
 }
 
-fn is_uncredited(engine: &Engine, payment: &Payment) -> bool {
+/// Fetches the account's payments if only they can tell whether a recent payment from another bank
+/// is credited. For the routes whose callers do not refresh.
+///
+/// # Errors
+/// Fails if the bank does not answer.
+pub async fn check_clearings(host: Host) -> Result<(), WalletError> {
+    let is_in_doubt = host.read(|DeviceView { engine, shelf, .. }| {
+        let mut is_in_doubt = false;
+        wallet::visit_interbank_payments(engine, *shelf, &mut |row| {
+            is_in_doubt |= may_be_uncredited(engine, &row.payment);
+        });
+        Ok(is_in_doubt)
+    });
+    if host.is_online && is_in_doubt.await? { lines::fetch_new(&host).await } else { Ok(()) }
+}
+
+fn may_be_uncredited(engine: &Engine, payment: &Payment) -> bool {
     let Some(own) = engine.own_author().map(|it| it.bank) else { return false };
     let is_other_bank = |party: &str| party.split('-').next() != Some(&own.to_string());
     let is_credited = |id: &String| lines::get(engine, id).is_some();
@@ -170,7 +192,7 @@ fn is_uncredited(engine: &Engine, payment: &Payment) -> bool {
     (payment.direction == "in" && payment.state == "settled")
         && payment.time + lines::REREAD_S > engine.replica().bank_time(own).into()
         && payment.counterparty.as_deref().is_some_and(is_other_bank)
-        && lines::itemised_after(engine).is_some_and(|it| payment.time > it)
+        && lines::itemised_after(engine).is_none_or(|it| payment.time > it)
         && !(is_credited(&payment.id) && payment.parts.iter().all(is_credited))
 }
 

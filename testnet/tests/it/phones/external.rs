@@ -23,12 +23,14 @@ pub(super) const LOSE_REPLY: &str = "const post = Worker.prototype.postMessage; 
       }); \
       post.call(this, { ...message, id: -1 }); \
     }";
-/// Script that blocks requests for the external payment list, which would otherwise resolve the
+/// Script that keeps the page from reading the payment lists, which would otherwise resolve the
 /// lost request before the customer retries it.
-const HIDE_LIST: &str = "const post = Worker.prototype.postMessage; \
+const HIDE_LISTS: &str = "{ const post = Worker.prototype.postMessage; \
     Worker.prototype.postMessage = function (message) { \
+      const isRefresh = message.path === '/v1/wallet/refresh' && !window.readsLists; \
+      if (isRefresh) message.body = { only: 'account' }; \
       if (!message.body?.path?.startsWith('/v1/external-payments?')) post.call(this, message); \
-    }";
+    } }";
 
 fn scan(phone: &Window<'_>, code: &str) {
     phone.sees("paste a link").unwrap();
@@ -87,14 +89,16 @@ fn wallet_deposits_retries_withdrawal_safely_and_pays_by_upi() {
     phone.sees("This name was checked by their bank").unwrap();
     assert_eq!(phone.run("return document.querySelector('.tick input').checked").unwrap(), false);
     save_screenshot(&phone, "withdrawal");
+    phone.run(HIDE_LISTS).unwrap();
     phone.run(LOSE_REPLY).unwrap();
     phone.press("510.75").unwrap();
     phone.until(|| Ok(phone.run("return window.isLost")? == true), "a lost reply").unwrap();
     phone
-        .command("Page.addScriptToEvaluateOnNewDocument", &json!({ "source": HIDE_LIST }))
+        .command("Page.addScriptToEvaluateOnNewDocument", &json!({ "source": HIDE_LISTS }))
         .unwrap();
     phone.reload().unwrap();
     phone.press("Ask again").unwrap();
+    phone.run("window.readsLists = true").unwrap();
     phone.sees("●●● Paid").unwrap();
     phone.press("Done").unwrap();
     phone.sees("50,489.25").unwrap();

@@ -1,6 +1,7 @@
 //! Tests of networks with several banks: members, shards, clearing by file and the seeded week.
 
 use super::{PROGRAM, Up, User, client, column, succeed};
+use hundi_kit::wait::until;
 use hundi_town::town::paths::Binaries;
 use serde_json::{Value, json};
 
@@ -37,6 +38,17 @@ fn partition_and_cap_delay_credit_until_transfer() {
     user.await_column("balance_minor", json!([499_000, 501_000]));
     user.run("pay asha ravi 20");
     user.await_column("pending_minor", json!([0, 2_000]));
+    // The shop's program never refreshes.
+    let shows = |status: &str, pending_minor: u64| {
+        let shop = client(&up.ready["phones"][1]);
+        until("the shop's history and balance", || {
+            let [history, balance] = ["/v1/history", "/v1/balance"].map(|it| shop.get::<Value>(it));
+            history.unwrap()["payments"][0]["payment_status"] == status
+                && balance.unwrap()["interbank_pending_minor"].as_u64().unwrap_or(0)
+                    == pending_minor
+        });
+    };
+    shows("pending", 2_000);
 
     user.run("advance 1d");
     let open = user.run("transfers");
@@ -49,6 +61,7 @@ fn partition_and_cap_delay_credit_until_transfer() {
     user.run("revert");
     assert_eq!(user.run("settle")["transfers"][0]["status"], "settled");
     user.await_column("balance_minor", json!([497_000, 503_000]));
+    shows("succeeded", 0);
     assert_eq!(user.run("transfers")["transfers"], json!([]));
 }
 

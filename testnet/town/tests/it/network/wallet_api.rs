@@ -150,6 +150,32 @@ fn whole_balance_is_spendable_and_both_routes_share_one_history() {
 }
 
 #[test]
+fn list_by_status_continues_after_its_cursor_has_settled() {
+    let user = User::new();
+    let _up = user.up("--phones 2");
+    let [asha, ravi] = ["asha", "ravi"].map(|it| device(&user, it));
+    let refresh = |brief: bool| post(&asha, "/v1/wallet/refresh", json!({ "brief": brief }));
+    assert_eq!([true, false].map(|it| refresh(it)["account"].is_object()), [false, true]);
+    let pay = |minor: u64| {
+        let uri = request(&ravi, json!({ "amount_minor": minor }));
+        post(&asha, PAY, json!({ "uri": uri }))["payment"]["id"].take()
+    };
+    let list = |query: &str| asha.call(&format!("{PAY}?{query}"), None).unwrap();
+    let settled = pay(100);
+    assert_gain(&user, 100);
+    user.run("offline asha ravi");
+    let [older, newer] = [20, 3].map(pay);
+    assert_eq!(column(&list("status=pending")["payments"], "id"), json!([newer, older]));
+    assert_eq!(column(&list("status=succeeded")["payments"], "id"), json!([settled]));
+    assert_eq!(list("status=pending&limit=1")["next"], newer);
+
+    user.run("online asha ravi");
+    assert_gain(&user, 123);
+    let rest = format!("status=pending&after={}", newer.as_str().unwrap());
+    until("nothing is pending", || list(&rest)["payments"] == json!([]));
+}
+
+#[test]
 #[ignore = "quick: needs shell-tools"]
 fn app_example_of_guide_passes() {
     let user = User::new();
