@@ -143,7 +143,7 @@ fn explain_payee_verdict(verdict: PayeeVerdict) -> Option<&'static str> {
         PayeeVerdict::Accepted => return None,
         PayeeVerdict::RefusedContradiction => "the payer spent the same money twice",
         PayeeVerdict::RefusedFrozen => "the payer is frozen",
-        PayeeVerdict::RefusedRequest => "the payee did not ask for it, or has been paid already",
+        PayeeVerdict::RefusedRequest => "its request is unknown, cancelled or already paid",
         PayeeVerdict::RefusedMismatch => "it is not what the payee asked for",
         PayeeVerdict::RefusedLimit => "it is more than the payer's bank allows for one payment",
         PayeeVerdict::RefusedTerms => "the payer's bank does not allow it",

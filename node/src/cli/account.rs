@@ -6,7 +6,7 @@ use hundi_api::app::WalletBalance;
 use hundi_api::phone_wallet::{Account, Bank, Line};
 use hundi_node::bank::Membership;
 use hundi_node::client::{Client, Response};
-use hundi_node::command_line::{Failure, Report};
+use hundi_node::command_line::{Failure, Report, paragraph};
 use hundi_node::device;
 use hundi_node::duration::in_words;
 use hundi_node::home::Home;
@@ -77,9 +77,9 @@ pub(super) fn account(home: &Home, bank: Option<&str>) -> Result<Report, Failure
     let notes = [
         (
             response.owed_minor.or(response.late_owed_minor).unwrap_or(0).saturating_add(unheard),
-            "is owed by you and cannot be spent",
+            "is your debt: money that arrives pays it first",
         ),
-        (response.late_due_minor.unwrap_or(0), "is owed to you for offline sales"),
+        (response.late_due_minor.unwrap_or(0), "is owed to you, and has not arrived yet"),
         (response.interbank_pending_minor.unwrap_or(0), PENDING),
     ];
     let (mut account, sent) = (response.account.clone(), json!(response));
@@ -150,7 +150,7 @@ fn render(account: &Account, notes: &[(u64, &str)], now: u64) -> Result<String, 
     if reserved > 0 {
         shown += &format!(", and {} is set aside for your devices", show(reserved, currency));
     }
-    shown.push('\n');
+    shown = paragraph("", &shown);
     for (minor, note) in notes.iter().filter(|(minor, _)| *minor > 0) {
         shown += &format!("{} {note}\n", show(*minor, currency));
     }

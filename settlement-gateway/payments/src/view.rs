@@ -98,7 +98,7 @@ pub struct View {
     pub status: PaymentStatus,
     /// Whether this is the earliest of its payment's lines that the bank has.
     pub is_first: bool,
-    /// For a payment that a device of this bank has signed, the `standing` of the whole.
+    /// The `standing` of a whole offline payment, unless its status says it all.
     pub standing: Option<&'static str>,
     /// For a refund, the line that it refunds.
     pub refund_of: Option<String>,

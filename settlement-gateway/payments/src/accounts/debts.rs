@@ -111,12 +111,18 @@ pub async fn totals(app: &Service, account: CustomerId) -> Result<DebtTotals, Pr
     let totals = app.bank.ask(move |bank| DebtTotals {
         owed_minor: owed_for(bank, account, |_| true),
         late_owed_minor: owed_for(bank, account, |cause| cause.entry().is_some()),
-        late_due_minor: bank
-            .debts_to(account)
-            .map(|it| it.unpaid().minor())
-            .reduce(u64::saturating_add),
+        late_due_minor: due_to(bank, account),
     });
     Ok(totals.await?)
+}
+
+/// Returns what an account is owed, with the refused sales that another bank has yet to pay back.
+fn due_to(bank: &Bank, account: CustomerId) -> Option<u64> {
+    let own = bank.awaited_returns().filter(|it| {
+        bank.authors().get(&it.header.header.author.key).is_some_and(|it| it.customer == account)
+    });
+    let amounts = bank.debts_to(account).map(|it| it.unpaid()).chain(own.map(|it| it.paid));
+    amounts.map(|it| it.minor()).reduce(u64::saturating_add)
 }
 
 /// Returns what an account is liable for, for the selected causes. `None` stands for nothing.

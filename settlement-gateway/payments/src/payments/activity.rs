@@ -9,7 +9,7 @@ use crate::policy::via;
 use crate::view::cleared::Cleared;
 use crate::view::names::{self, Reader};
 use crate::view::{self, Source, Transfer};
-use hundi_api::payment::PaymentStatus;
+use hundi_api::payment::{Method, PaymentStatus};
 use hundi_api::phone_wallet::Line;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
@@ -195,23 +195,28 @@ pub async fn list_movements(
     let mut payments = views.into_iter().zip(others).zip(delegates);
     let label = |(mut line, source): (Line, Option<Source>)| {
         let Some(((view, other), via)) = source.and_then(|_| payments.next()) else {
-            return Movement {
-                line,
-                payment_id: None,
-                status: None,
-                is_refund: false,
-                via: None,
-                step: None,
-            };
+            let (payment_id, status, is_refund, via, step) = Default::default();
+            return (Movement { line, payment_id, status, is_refund, via, step }, None);
         };
         (line.counterparty, line.name) = (other.device.map(|it| it.to_string()), other.name);
         if line.what == "payment" && view.refund_of.is_some() {
             "refund".clone_into(&mut line.what);
         }
+        let sale = view.refund_id.unwrap_or_else(|| view.payment.payment_id.clone());
+        let sale = (view.payment.method == Method::Offline).then_some(sale);
         let (payment_id, status) = (view.payment.payment_id, view.payment.payment_status);
         let (payment_id, status, is_refund) =
             (Some(payment_id), Some(status), view.refund_of.is_some());
-        Movement { line, payment_id, status, is_refund, via, step: view.step }
+        (Movement { line, payment_id, status, is_refund, via, step: view.step }, sale)
     };
-    Ok(lines.into_iter().map(label).collect())
+    let mut lines = Vec::from_iter(lines.into_iter().map(label));
+    // The parts of an offline payment or refund are one line. Later instalments stay apart.
+    lines.dedup_by(|(Movement { line: part, .. }, of_part), (Movement { line, .. }, of_line)| {
+        let is_part = (of_part.is_some() && of_part == of_line && part.what == line.what)
+            && part.change_minor.signum() == line.change_minor.signum()
+            && part.at.abs_diff(line.at) < 60;
+        line.change_minor += if is_part { part.change_minor } else { 0 };
+        is_part
+    });
+    Ok(lines.into_iter().map(|(line, _)| line).collect())
 }

@@ -283,9 +283,7 @@ async fn with_total_returned(
     app: &Service,
     mut paid: PaymentDetail,
 ) -> Result<PaymentDetail, Problem> {
-    let mut parts =
-        Vec::from_iter(paid.whole.legs.iter().filter_map(|it| it.id.parse::<Hash>().ok()));
-    parts.dedup();
+    let parts = parts(&paid.whole);
     if parts.len() > 1 {
         let mut total = 0;
         for part in parts {
@@ -294,6 +292,13 @@ async fn with_total_returned(
         paid.total_returned_minor = Some(total);
     }
     Ok(paid)
+}
+
+/// Lists the entries of an offline payment that has several legs.
+pub(super) fn parts(whole: &hundi_api::payment::Payment) -> Vec<Hash> {
+    let mut parts = Vec::from_iter(whole.legs.iter().filter_map(|it| it.id.parse::<Hash>().ok()));
+    parts.dedup();
+    parts
 }
 
 async fn returned_minor(app: &Service, entry: Hash) -> Result<u64, Problem> {

@@ -112,12 +112,14 @@ impl Cleared {
             };
             Leg::new(part.to_string(), minor, reason)
         };
+        let is_owed_back = parts.iter().any(|(part, _)| entries.owed_back.contains(part));
         let legs = Vec::from_iter(parts.into_iter().map(leg));
         let earliest = legs.iter().find(|it| it.status_reason != Some(StatusReason::Bank));
         let is_first = earliest.is_none_or(|it| it.id == id.to_string());
         let (payment_id, _) = self.payment_id(entries);
         View {
             is_first,
+            standing: is_owed_back.then_some("owed_back"),
             refund_id: refund_of.map(|_| first.to_string()),
             refund_of: refund_of.map(|it| it.to_string()),
             ..View::new(

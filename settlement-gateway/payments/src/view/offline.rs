@@ -6,7 +6,7 @@ use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_types::base::format;
 use hundi_journal::bank::Bank;
-use hundi_journal::debt::{Decision, UnpaidEntry};
+use hundi_journal::debt::{Cause, Decision, UnpaidEntry};
 use hundi_journal::past::{EventHistory, Topic};
 use hundi_journal::sale::{Sale, Sales};
 use hundi_journal::state::{EntryContent, EntryState, EntryStatus};
@@ -53,6 +53,8 @@ pub struct Entries {
     covered: BTreeSet<PublicKey>,
     /// The incoming clearings whose payees have not been credited.
     pub(super) uncredited: BTreeSet<(BankNumber, u32)>,
+    /// The sales from other banks that their payees have refused, and have yet to pay back.
+    pub(super) owed_back: BTreeSet<Hash>,
 }
 
 impl Entries {
@@ -78,7 +80,12 @@ impl Entries {
                 let taken = bank.correspondents().get(&debtor).map(|it| it.taken.unpaid.keys());
                 taken.into_iter().flatten().map(move |number| (debtor, *number))
             });
+            let payees = keys.iter().filter_map(|it| bank.authors().get(it));
+            let owed_back = payees.flat_map(|it| bank.debts_of(it.customer)).filter_map(|it| {
+                if let Cause::RefusedSale(id) = it.cause { Some(id) } else { None }
+            });
             Self {
+                owed_back: owed_back.collect(),
                 past: bank.past().clone(),
                 network: bank.network().id(),
                 sales: bank.sales(keys.iter().copied()).knowing(read),

@@ -100,6 +100,19 @@ fn sale_refused_after_its_clearing_returns_from_the_other_bank() {
         assert_eq!(two.gain(), 1_200);
         one.staff.submit(&parts.each_ref().map(|it| two.phone.receipt(it, RefusedDeclined)));
         assert_eq!(one.staff.read("/v1/debts")["debts"][0]["owed_minor"], 1_200);
+        let [hers, his] =
+            [&*one, &*two].map(|it| format!("/v1/accounts/{}", it.customer.accounts[0]));
+        assert_eq!(one.customer.api.read(&hers)["late_due_minor"], 1_200);
+        // He has emptied his account, so the sale cannot return at once.
+        let all = two.customer.api.read(&his)["balance_minor"].take();
+        let withdraw =
+            json!({ "kind": "withdraw", "account": two.customer.accounts[0], "amount_minor": all });
+        two.staff.ok("/v1/operations", &withdraw);
+        sync(one, two);
+        let listed = two.customer.api.read(&format!("{his}/payments?whole=true"));
+        let mut listed = listed["payments"].as_array().unwrap().iter();
+        assert_eq!(listed.find(|it| it["method"] == "offline").unwrap()["standing"], "owed_back");
+        two.staff.ok(&format!("{his}/fund"), &json!({ "amount_minor": all }));
         for _ in 0..2 {
             sync(one, two);
         }

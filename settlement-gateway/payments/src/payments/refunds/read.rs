@@ -57,12 +57,21 @@ pub(super) async fn list_for_payment(
     _: NoParams,
     page: Page,
 ) -> Result<Refunds, Problem> {
-    let id = detail::find(&app, Some(&by), &at).await?.line.id;
+    let found = detail::find(&app, Some(&by), &at).await?;
+    let id = found.line.id;
     let mut refunds = match id.parse::<Hash>() {
-        Ok(id) => {
-            let ids =
-                detail::refunds_of(&app, id).await?.into_iter().rev().map(|it| it.0).collect();
-            find_all(&app, &by, ids).await?
+        Ok(own) => {
+            // The sale's own ID lists the refunds of all its parts.
+            let is_sale = id == found.whole.payment_id;
+            let others = detail::parts(&found.whole).into_iter().filter(|it| is_sale && *it != own);
+            let mut ids = Vec::new();
+            for part in [own].into_iter().chain(others) {
+                ids.extend(detail::refunds_of(&app, part).await?.into_iter().map(|it| it.0));
+            }
+            ids.reverse();
+            let mut refunds = find_all(&app, &by, ids).await?;
+            refunds.sort_by_key(|it| Reverse(it.created_at));
+            refunds
         }
         Err(_) => of_payment(&app, &by, parse(&id, "payment")?).await?,
     };

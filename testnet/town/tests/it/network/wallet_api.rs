@@ -176,6 +176,31 @@ fn list_by_status_continues_after_its_cursor_has_settled() {
 }
 
 #[test]
+fn sale_in_parts_is_one_line_of_the_account_and_lists_all_its_refunds() {
+    let user = User::new();
+    let _up = user.up("--phones 2");
+    let [asha, ravi] = ["asha", "ravi"].map(|it| device(&user, it));
+    let uri = request(&ravi, json!({ "amount_minor": 80_000 }));
+    let id = post(&asha, "/v1/payments", json!({ "uri": uri }))["id"].take();
+    assert_gain(&user, 80_000);
+    post(&ravi, "/v1/refunds", json!({ "payment": id, "amount_minor": 60_000 }));
+    assert_gain(&user, 20_000);
+    for (phone, changes) in [(&asha, [-80_000, 60_000]), (&ravi, [-60_000, 80_000])] {
+        let lines = post(phone, "/v1/account", json!({}))["lines"].take();
+        let own = lines.as_array().unwrap().iter().filter(|it| it["payment_id"] == id);
+        let mut shown = Vec::from_iter(own.map(|it| it["change_minor"].as_i64().unwrap()));
+        shown.sort_unstable();
+        assert_eq!(shown, changes);
+    }
+    let session = user.run("token asha");
+    let portal =
+        Http::new(session["url"].as_str().unwrap()).with_token(session["token"].as_str().unwrap());
+    let refunds = portal.call(&format!("/v1/payments/{}/refunds", id.as_str().unwrap()), None);
+    let amounts = column(&refunds.unwrap()["refunds"], "amount_minor");
+    assert_eq!(amounts.as_array().unwrap().iter().filter_map(Value::as_u64).sum::<u64>(), 60_000);
+}
+
+#[test]
 #[ignore = "quick: needs shell-tools"]
 fn app_example_of_guide_passes() {
     let user = User::new();
