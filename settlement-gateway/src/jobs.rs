@@ -21,7 +21,11 @@ use hundi_gateway_payments::risk;
 use hundi_gateway_service::safety::{erasure, projection};
 use hundi_gateway_service::{Service, posting};
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::task::JoinSet;
+
+/// Pause after a batch of renewals or mail, in which a busy gateway's next batch grows.
+const BATCH_PAUSE: Duration = Duration::from_millis(10);
 
 /// Starts the background jobs of all domains that need nothing but the service.
 pub(crate) fn spawn_all(jobs: &mut JoinSet<()>, app: &Arc<Service>) {

@@ -21,7 +21,7 @@ use hundi_ledger::mail::{Answer, Dispatch, Envelope, News, Notice, Request};
 use hundi_ledger::money::{Amount, Currency};
 
 /// How many pages are answered at once. Most of the time goes to the database.
-const CONCURRENT_PAGES_MAX: usize = 8;
+const CONCURRENT_PAGES_MAX: usize = 16;
 /// The most lines in one notice, which then fits in 4 KiB.
 const LINES_MAX: usize = 16;
 /// How far back a notice lists lines, in seconds: two missed fortnightly trips.

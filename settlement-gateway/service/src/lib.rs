@@ -54,10 +54,12 @@ use hundi_service::pasted;
 use safety::projection;
 use state::ServiceState;
 use std::any::Any;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::str::FromStr;
 use std::sync::Arc;
+use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::{Mutex, oneshot};
-use tokio::task::spawn_blocking;
+use tokio::task::{block_in_place, spawn_blocking};
 use tokio_util::task::AbortOnDropHandle;
 
 /// Dependencies and state shared by all request handlers.
@@ -151,6 +153,22 @@ impl Service {
         let clock = self.clock.clone();
         self.with_db(move |db| query(db, clock.now()))
     }
+
+    /// Runs a background job's batch on one thread, together with its blocking work. A renewal has a
+    /// dozen short queries, and waking a thread for each costs more than the query. A remote
+    /// database's queries stay on the pool, where their waits overlap.
+    pub async fn run_batch<T>(&self, batch: impl Future<Output = T>) -> T {
+        let has_workers = Handle::current().runtime_flavor() == RuntimeFlavor::MultiThread;
+        if self.journal.is_shared() || !has_workers {
+            return batch.await;
+        }
+        block_in_place(|| futures_executor::block_on(IN_BATCH.scope((), batch)))
+    }
+}
+
+tokio::task_local! {
+    /// Set within [`Service::run_batch`], whose thread may block.
+    static IN_BATCH: ();
 }
 
 /// Runs `work` on the blocking thread pool.
@@ -169,6 +187,10 @@ type BlockingWork = Box<dyn FnOnce() -> Result<Box<dyn Any + Send>, StoreError> 
 
 async fn run_blocking<T: 'static>(work: BlockingWork) -> Result<T, Problem> {
     async fn run(work: BlockingWork) -> Result<Box<dyn Any + Send>, Problem> {
+        if IN_BATCH.try_with(|()| ()).is_ok() {
+            let done = catch_unwind(AssertUnwindSafe(work));
+            return Ok(done.map_err(|_| Problem::internal("a task panicked"))??);
+        }
         Ok(AbortOnDropHandle::new(spawn_blocking(work)).await.map_err(Problem::internal)??)
     }
     match run(work).await?.downcast() {
@@ -248,6 +270,15 @@ mod tests {
     use std::future::ready;
     use std::sync::mpsc;
     use tokio::runtime::Builder;
+
+    #[test]
+    fn blocking_work_of_a_batch_runs_on_its_thread_and_cannot_end_it() {
+        futures_executor::block_on(IN_BATCH.scope((), async {
+            let thread = || std::thread::current().id();
+            assert_eq!(blocking(thread).await.unwrap(), thread());
+            assert!(blocking::<()>(|| panic!("a bug")).await.is_err());
+        }));
+    }
 
     #[test]
     fn dropping_future_cancels_queued_blocking_work() {

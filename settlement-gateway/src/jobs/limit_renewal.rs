@@ -4,6 +4,8 @@
 //! device connects, and periodically for devices waiting for funds or a deadline. All gateways that
 //! share a journal check, and the first one issues the grant.
 
+use super::BATCH_PAUSE;
+use futures::{StreamExt, TryStreamExt, stream};
 use hundi_gateway_payments::offline::online_floor::{OnlineFloor, online_balance};
 use hundi_gateway_payments::offline::renewal::build_renewal;
 use hundi_gateway_payments::offline::supervised;
@@ -12,11 +14,11 @@ use hundi_gateway_runtime::bank::handle::AskBankError;
 use hundi_gateway_runtime::telemetry::renewal_signals::{
     PendingSignals, RenewalRequest, merge_request,
 };
-use hundi_gateway_service::Service;
+use hundi_gateway_service::{Service, blocking};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::bounds::{RENEWAL_BATCH_SIZE, RENEWAL_RECHECKS_MAX};
 use hundi_journal::refusal::IssueGrantError;
-use hundi_journal::renewal::{Renewal, RenewalSettings};
+use hundi_journal::renewal::{RenewRequest, Renewal, RenewalSettings};
 use hundi_ledger::id::PublicKey;
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
@@ -30,6 +32,26 @@ const BLOCKED_SECONDS: u64 = 600;
 
 /// The devices that their online floor has blocked, with the online balance and the time.
 type Blocked = BTreeMap<PublicKey, (u64, u64)>;
+
+/// Accounts whose renewals are prepared at once, so that the bank's thread answers them together.
+const CONCURRENT_ACCOUNTS: usize = 16;
+
+/// A device that is due a grant.
+struct Due {
+    author: PublicKey,
+    standing: RenewalSettings,
+    is_here: bool,
+    /// Its account's online balance.
+    online: u64,
+}
+
+enum Prepared {
+    Request(RenewRequest),
+    /// The account's online floor leaves too little.
+    Blocked,
+    /// The grant is issued already, or has to wait.
+    Nothing,
+}
 
 /// Background job that issues devices new offline spending allowances (grants), up to their limits.
 #[derive(Debug)]
@@ -100,7 +122,8 @@ impl Renewer {
             to_check.extend(pending_requests.keys().chain(&here));
             let to_check: Vec<PublicKey> = to_check.into_iter().collect();
             for part in to_check.chunks(RENEWAL_BATCH_SIZE) {
-                match self.check_devices(part, &mut pending_requests, &here, &mut blocked).await {
+                let batch = self.check_devices(part, &mut pending_requests, &here, &mut blocked);
+                match self.app.run_batch(batch).await {
                     Ok(wait) => later.extend(wait),
                     Err(AskBankError::Stopping) => return,
                     Err(error) => {
@@ -110,6 +133,7 @@ impl Renewer {
                 }
             }
             drop(waiters);
+            tokio::time::sleep(BATCH_PAUSE).await;
         }
     }
 
@@ -141,7 +165,7 @@ impl Renewer {
         let requests = authors.iter().filter_map(|key| Some((*key, *pending_requests.get(key)?)));
         let requests: Vec<(PublicKey, RenewalRequest)> = requests.collect();
         let (journal, of) = (Arc::clone(&self.app.journal), authors.to_vec());
-        let read = tokio::task::spawn_blocking(move || {
+        let read = blocking(move || {
             for (author, (_, sequence, limit)) in &requests {
                 match journal.change_standing(author, |settings| settings.ask(*limit, *sequence)) {
                     // One unreadable limit must not block the other devices' renewals.
@@ -176,7 +200,7 @@ impl Renewer {
         let now = u32::try_from(self.app.clock.now()).unwrap_or(u32::MAX);
         let monitor = Arc::clone(&self.app.monitor);
         let query = self.app.bank.ask(move |bank| {
-            let (mut due, mut later) = (Vec::new(), Vec::new());
+            let (mut due, mut later) = (BTreeMap::<_, Vec<_>>::new(), Vec::new());
             for (author, standing) in rows {
                 let is_here = here.contains(&author);
                 match bank.renewal(&author, &standing, is_here, now) {
@@ -190,7 +214,8 @@ impl Renewer {
                         }
                         let device = bank.authors().get(&author);
                         let online = device.map_or(0, |it| online_balance(bank, it));
-                        due.push((author, standing, is_here, online));
+                        let of_account = due.entry(device.map(|it| it.customer)).or_default();
+                        of_account.push(Due { author, standing, is_here, online });
                         later.push(author);
                     }
                     Renewal::Later => later.push(author),
@@ -199,46 +224,57 @@ impl Renewer {
             }
             (due, later)
         });
-        let (due, later) = query.await?;
+        let (mut due, later) = query.await?;
+        let is_blocked =
+            |it: &Due| blocked.get(&it.author).is_some_and(|(before, _)| *before == it.online);
+        due.values_mut().for_each(|devices| devices.retain(|it| !is_blocked(it)));
+        // One account's devices take turns, because they share its balance and allowances.
+        let of_account = |devices: Vec<Due>| async move {
+            let mut all = Vec::new();
+            for device in devices {
+                all.push((self.prepare(&device).await?, device));
+            }
+            Ok::<_, AskBankError>(all)
+        };
+        let accounts = stream::iter(Vec::from_iter(due.into_values().map(of_account)));
         let mut inputs = Vec::new();
-        for (author, standing, is_here, online) in due {
-            if blocked.get(&author).is_some_and(|(before, _)| *before == online) {
-                continue;
-            }
-            let issued = |standing| build_renewal(&self.app, author, standing, is_here);
-            let input = issued(standing).await?;
-            // Skip risk scoring if the offline limit is forced to zero, as by an account pause or a
-            // kill switch. No score can change that, and the device is due again at every check.
-            if input.standing.limit.is_zero() {
-                inputs.push(input);
-                continue;
-            }
-            let floor = match OnlineFloor::load(&self.app, author).await {
-                Ok(floor) => floor,
-                Err(problem) => {
-                    tracing::warn!(?problem, "a renewal failed and will be retried");
-                    continue;
+        for (prepared, device) in accounts.buffered(CONCURRENT_ACCOUNTS).try_concat().await? {
+            match prepared {
+                Prepared::Request(input) => inputs.push(input),
+                Prepared::Blocked => {
+                    blocked.insert(device.author, (device.online, self.app.clock.now()));
                 }
-            };
-            if floor.blocks(&self.app, author, standing, is_here).await? {
-                blocked.insert(author, (online, self.app.clock.now()));
-                continue;
-            }
-            // Postpone the new offline allowance if the risk score that sets its limit is
-            // unavailable.
-            let Ok(now) = auto_limits::refresh_for_renewal(&self.app, author, standing).await
-            else {
-                continue;
-            };
-            let input = if now == standing { input } else { issued(now).await? };
-            match supervised::intercept(&self.app, input, floor).await {
-                Ok(unsupervised) => inputs.extend(unsupervised),
-                Err(problem) => tracing::warn!(?problem, "a renewal failed and will be retried"),
+                Prepared::Nothing => {}
             }
         }
         if !inputs.is_empty() {
             self.app.bank.renew(inputs).await?;
         }
         Ok(later)
+    }
+
+    async fn prepare(&self, device: &Due) -> Result<Prepared, AskBankError> {
+        let Due { author, standing, is_here, .. } = *device;
+        let issued = |standing| build_renewal(&self.app, author, standing, is_here);
+        let input = issued(standing).await?;
+        // Skip risk scoring if the offline limit is forced to zero, as by an account pause or a
+        // kill switch. No score can change that, and the device is due again at every check.
+        if input.standing.limit.is_zero() {
+            return Ok(Prepared::Request(input));
+        }
+        let warn = |problem: &_| tracing::warn!(?problem, "a renewal failed and will be retried");
+        let Ok(floor) = OnlineFloor::load(&self.app, author).await.inspect_err(warn) else {
+            return Ok(Prepared::Nothing);
+        };
+        if floor.blocks(&self.app, author, standing, is_here).await? {
+            return Ok(Prepared::Blocked);
+        }
+        // Postpone the new offline allowance if the risk score that sets its limit is unavailable.
+        let Ok(now) = auto_limits::refresh_for_renewal(&self.app, author, standing).await else {
+            return Ok(Prepared::Nothing);
+        };
+        let input = if now == standing { input } else { issued(now).await? };
+        let left = supervised::intercept(&self.app, input, floor).await.inspect_err(warn);
+        Ok(left.ok().flatten().map_or(Prepared::Nothing, Prepared::Request))
     }
 }

@@ -1,5 +1,6 @@
 //! Answers the mail that arrives on links, and sends connected devices their news as it changes.
 
+use super::BATCH_PAUSE;
 use futures::{StreamExt, stream};
 use hundi_gateway_payments::mail::{announce, answer_all};
 use hundi_gateway_runtime::telemetry::mail_signals::Changes;
@@ -9,12 +10,16 @@ use hundi_ledger::id::AuthorId;
 use hundi_ledger::mail::{self, Envelope};
 use hundi_node::engine::Control;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// The most pages whose notices are sent together.
 const BATCH_PAGES_MAX: usize = 64;
-/// Pause between rounds of news, so that a busy account's phones get one notice for many payments.
-const NEWS_PAUSE: Duration = Duration::from_secs(1);
+/// The least pause between rounds of news. It is short, because a shop accepts a second payment of a
+/// request until it has heard of the first.
+const NEWS_PAUSE_MIN: Duration = Duration::from_millis(20);
+/// A pause is this many times as long as its round, so a busy bank sends one notice for many payments.
+const NEWS_PAUSE_FACTOR: u32 = 10;
+const NEWS_PAUSE_MAX: Duration = Duration::from_secs(1);
 const RENEWAL_WAIT_MAX: Duration = Duration::from_secs(5);
 const CONCURRENT_NOTICES_MAX: usize = 4;
 
@@ -33,20 +38,24 @@ pub(crate) async fn run(app: Arc<Service>) {
                 Some((link, Envelope::clone(&*mail::decode(&app.network, &bytes).ok()?)))
             });
             let (links, pages): (Vec<_>, _) = decoded.unzip();
-            for (link, notice) in links.into_iter().zip(answer_all(&app, pages).await) {
+            let notices = app.run_batch(answer_all(&app, pages)).await;
+            for (link, notice) in links.into_iter().zip(notices) {
                 if let Some(bytes) = notice {
                     _ = app.daemon.control(Control::Notice { link: Some(link), bytes }).await;
                 }
             }
+            tokio::time::sleep(BATCH_PAUSE).await;
         }
     };
     let news = async {
         loop {
             signals.changed.notified().await;
+            let begun = Instant::now();
             if let Err(problem) = send_news(&app, signals.take_changes()).await {
                 tracing::debug!(?problem, "connected devices get their news within a day");
             }
-            tokio::time::sleep(NEWS_PAUSE).await;
+            let pause = begun.elapsed() * NEWS_PAUSE_FACTOR;
+            tokio::time::sleep(pause.clamp(NEWS_PAUSE_MIN, NEWS_PAUSE_MAX)).await;
         }
     };
     tokio::join!(answers, news);

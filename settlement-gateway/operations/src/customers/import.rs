@@ -90,7 +90,7 @@ async fn import(
     // On a task of its own, so that a rerun waits for the batch of a command that was killed.
     let task = tokio::spawn(async move {
         let _turn = app.domain::<Importing>().0.lock().await;
-        run(&app, &batch).await
+        app.run_batch(run(&app, &batch)).await
     });
     task.await.map_err(Problem::internal)?
 }

@@ -3,7 +3,7 @@
 
 use super::{integrity, liability};
 use hundi_gateway_runtime::bank::handle::AskBankError;
-use hundi_gateway_service::Service;
+use hundi_gateway_service::{Service, blocking};
 use hundi_gateway_storage::db::villages::Village;
 use hundi_gateway_storage::db::{
     Database, guardians, holders, if_migrated, kill_switches, recovery_codes, villages,
@@ -37,7 +37,7 @@ pub async fn build_renewal(
     let (mut payment_max, mut extends_idle) = (Amount::MAX, false);
     if let Some((customer, currency, granted)) = app.bank.ask(of).await? {
         let (db, now) = (Arc::clone(&app.db), app.clock.now());
-        let read = tokio::task::spawn_blocking(move || {
+        let read = blocking(move || {
             let guardian = match kill_switches::stops_limits(&*db, &customer) {
                 Ok(false) => if_migrated(guardians::allowance_for(&*db, &customer)),
                 stops => {
