@@ -207,6 +207,7 @@ struct Writer {
     compaction: compact::Progress,
     /// When the index was last synced, if its syncs are deferred.
     index_synced_at: Option<Instant>,
+    page_cache: index::PageCache,
 }
 
 impl Store {
@@ -403,6 +404,7 @@ impl Store {
         let head = Arc::clone(&writer.head);
         let mut builder = FrameBuilder::new(head.header.key, head.length(), bytes_max);
         let mut draft = Draft::new(&self.index);
+        draft.cache = std::mem::take(&mut writer.page_cache);
         build(&mut builder, &mut draft, head.id()).map_err(|error| self.index_error(error))?;
         if builder.is_empty() && !draft.is_changed() {
             return Ok(());
@@ -454,7 +456,7 @@ impl Store {
         if is_due {
             self.sync_index(writer)?;
         }
-        writer.meta = meta;
+        (writer.meta, writer.page_cache) = (meta, draft.cache);
         writer.delete_bytes = writer.delete_bytes.saturating_add_signed(draft.deletes_delta);
         for (segment, delta) in draft.used_delta {
             let used = writer.used.entry(segment).or_default();

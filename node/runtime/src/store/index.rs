@@ -3,8 +3,8 @@
 //! batch. Both are written in one sled batch, so sled always recovers to a batch boundary. The
 //! index is derived data: `open.rs` rebuilds it from the segments after any fault.
 
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, HashMap};
 use std::panic::resume_unwind;
 use std::thread;
 
@@ -18,6 +18,8 @@ const META_VERSION: u8 = 1;
 const TAG_BYTES: usize = 8;
 /// Number of index pages handed to the worker thread at once: a few megabytes.
 const PAGES_PER_CHUNK: usize = 1_024;
+/// Size of a [`PageCache`]: a few megabytes.
+const CACHED_PAGES_MAX: usize = 1_024;
 
 /// Index entry: the location of one key's latest record.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -336,11 +338,15 @@ pub(super) fn find_item(
     Ok(found)
 }
 
+/// Recently written pages by checksum, so that the next change to one need not decode it again.
+pub(super) type PageCache = HashMap<u64, Page>;
+
 /// Pending index changes for one batch or, during replay, for several.
 pub(super) struct Draft<'a> {
     db: &'a BufferedSled,
     /// Loaded pages, each with its current checksum in sled (0 for a new page).
     pages: BTreeMap<Vec<u8>, (Page, u64)>,
+    pub(super) cache: PageCache,
     changed: bool,
     items_delta: i64,
     /// Change in live bytes per segment, including tombstones.
@@ -354,6 +360,7 @@ impl<'a> Draft<'a> {
         Draft {
             db,
             pages: BTreeMap::new(),
+            cache: PageCache::new(),
             changed: false,
             items_delta: 0,
             used_delta: BTreeMap::new(),
@@ -385,7 +392,12 @@ impl<'a> Draft<'a> {
             Entry::Occupied(entry) => Ok(&mut entry.into_mut().0),
             Entry::Vacant(entry) => {
                 let loaded = match bytes {
-                    Some(bytes) => Page::decode(entry.key(), &bytes).ok_or(IndexError::Damaged)?,
+                    Some(bytes) => {
+                        let stated = bytes.last_chunk().map(|it| u64::from_le_bytes(*it));
+                        let cached = stated.and_then(|tag| Some((self.cache.remove(&tag)?, tag)));
+                        let page = cached.or_else(|| Page::decode(entry.key(), &bytes));
+                        page.ok_or(IndexError::Damaged)?
+                    }
                     None => (Page::default(), 0),
                 };
                 Ok(&mut entry.insert(loaded).0)
@@ -491,6 +503,10 @@ impl<'a> Draft<'a> {
                 let (bytes, tag) = page.encode(&key);
                 meta.fingerprint = meta.fingerprint.wrapping_add(tag);
                 batch.insert(key, Some(bytes.into()));
+                if self.cache.len() >= CACHED_PAGES_MAX {
+                    self.cache.clear();
+                }
+                self.cache.insert(tag, page);
             }
         }
         meta.items = meta.items.saturating_add_signed(self.items_delta);

@@ -282,6 +282,7 @@ pub(super) fn assemble(
         poisoned: false,
         compaction: Default::default(),
         index_synced_at: None,
+        page_cache: Default::default(),
     };
     Store {
         dir: dir.to_path_buf(),
