@@ -257,12 +257,12 @@ pub(crate) fn execute(args: Args) -> Result<Report, Failure> {
         Command::Account { bank } => account::account(&home, bank.as_deref()),
         command => {
             let client = Client::find_started(&home)?;
-            with_client(&client, command)
+            with_client(&client, command, args.json)
         }
     }
 }
 
-fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
+fn with_client(client: &Client, command: Command, is_json: bool) -> Result<Report, Failure> {
     match command {
         Command::Request { amount, currency, memo, expires, ble, no_qr } => {
             let asked = wallet::RequestOptions { amount, currency, memo, expires, ble };
@@ -284,7 +284,7 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
         Command::Close => wallet::close(client),
         Command::Balance => wallet::balance(client),
         Command::Limit { amount } => limit::limit(client, amount.as_deref()),
-        Command::History { all } => history::history(client, all),
+        Command::History { all } => history::history(client, is_json && !all),
         Command::Page { no_browser } => page::page(client, !no_browser),
         Command::Box(args) => village_box::execute(client, &args),
         Command::Data(args) => data::execute(client, &args),

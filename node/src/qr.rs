@@ -1,9 +1,10 @@
 //! QR code rendering for terminals and print.
 
 use crate::home::replace_private;
+use qrcode::canvas::{Canvas, MaskPattern};
 use qrcode::render::{svg, unicode};
 use qrcode::types::QrError;
-use qrcode::{EcLevel, QrCode};
+use qrcode::{Color, EcLevel, QrCode, bits, ec};
 use std::io::IsTerminal;
 use std::path::Path;
 
@@ -77,10 +78,28 @@ fn render_within_width(
 /// # Errors
 /// As for [`for_terminal`].
 pub fn for_paper(text: &str) -> Result<String, QrError> {
-    let code = QrCode::with_error_correction_level(text, EcLevel::M)?;
-    let picture = code.render::<svg::Color<'_>>().min_dimensions(300, 300).build();
-    // Strip the XML declaration, because the SVG is embedded in HTML.
-    Ok(picture.split_once("?>").map_or(picture.clone(), |(_, svg)| svg.to_owned()))
+    let (level, bits) = (EcLevel::M, bits::encode_auto(text.as_bytes(), EcLevel::M)?);
+    let version = bits.version();
+    let (data, correction) = ec::construct_codewords(&bits.into_bytes(), version, level)?;
+    let mut canvas = Canvas::new(version, level);
+    canvas.draw_all_functional_patterns();
+    canvas.draw_data(&data, &correction);
+    // Scanners read every mask. Scoring all eight would take most of an import's time.
+    canvas.apply_mask(MaskPattern::Checkerboard);
+    let (width, mut path) = (usize::from(version.width().unsigned_abs()), String::new());
+    for (y, row) in canvas.into_colors().chunks(width).enumerate() {
+        path += &format!("M{MARGIN} {}.5", y + MARGIN);
+        path.extend(row.chunk_by(PartialEq::eq).map(|run| match run[0] {
+            Color::Dark => format!("h{}", run.len()),
+            Color::Light => format!("m{} 0", run.len()),
+        }));
+    }
+    let side = width + 2 * MARGIN;
+    Ok(format!(
+        "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"300\" height=\"300\" \
+         viewBox=\"0 0 {side} {side}\" shape-rendering=\"crispEdges\">\
+         <path fill=\"#fff\" d=\"M0 0h{side}v{side}H0z\"/><path stroke=\"#000\" d=\"{path}\"/></svg>"
+    ))
 }
 
 #[cfg(test)]
@@ -98,6 +117,31 @@ mod tests {
         assert!(
             render_within_width("HUNDI:ABC", 24, false, dir.path()).unwrap().contains("code.svg")
         );
+    }
+
+    #[test]
+    fn printed_code_scans() {
+        const PIXELS: usize = 4;
+        for text in
+            ["WIFI:S:गाँव;;".to_owned(), format!("https://pay.example.org/#{}", "a7".repeat(40))]
+        {
+            let svg = for_paper(&text).unwrap();
+            let path = svg.rsplit_once("d=\"").unwrap().1.split('"').next().unwrap();
+            let rows = Vec::from_iter(path.split('M').skip(1).map(|row| {
+                let runs = row.match_indices(['h', 'm']).zip(row.split(['h', 'm']).skip(1));
+                let run = |((_, kind), length): ((_, &str), &str)| {
+                    vec![kind == "h"; length.split(' ').next().unwrap().parse().unwrap()]
+                };
+                Vec::from_iter(runs.flat_map(run))
+            }));
+            let is_dark = |x: usize, y: usize| {
+                rows.get((y / PIXELS).checked_sub(MARGIN)?)?.get((x / PIXELS).checked_sub(MARGIN)?)
+            };
+            let side = (rows.len() + 2 * MARGIN) * PIXELS;
+            let pixel = |x, y| is_dark(x, y) == Some(&true);
+            let mut image = rqrr::PreparedImage::prepare_from_bitmap(side, side, pixel);
+            assert_eq!(image.detect_grids()[0].decode().unwrap().1, text);
+        }
     }
 
     #[test]

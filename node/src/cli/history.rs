@@ -36,9 +36,12 @@ pub(super) fn pending_minor(history: &CoveredHistory, reasons: &[StatusReason]) 
     waiting.map(|it| it.pending_minor).fold(0, u64::saturating_add)
 }
 
-/// `--json` lists the account's payments only with `all`, because scripts expect the device's own.
-pub(super) fn history(client: &Client, all: bool) -> Result<Report, Failure> {
+/// With `is_own_json`, lists only the device's own payments, which is what scripts expect.
+pub(super) fn history(client: &Client, is_own_json: bool) -> Result<Report, Failure> {
     refresh(client);
+    if is_own_json {
+        return Ok(Report::answered("", &client.get::<Response<Done>>("/v1/history")?));
+    }
     let history: Response<CoveredHistory> = client.get("/v1/wallet/payments")?;
     let (now, mut shown) = (daemon_time(client), String::new());
     // Hide the entries that the device signs automatically to renew its offline limit.
@@ -76,7 +79,7 @@ pub(super) fn history(client: &Client, all: bool) -> Result<Report, Failure> {
     if shown.is_empty() {
         shown.push_str("no payments yet\n");
     }
-    Ok(Report::answered(shown, &if all { history } else { client.get("/v1/history")? }))
+    Ok(Report::answered(shown, &history))
 }
 
 /// Says whether the bank guarantees a sale, and what is missing from a payment in parts.

@@ -59,7 +59,7 @@ pub(super) fn invite(client: &Client, args: &InviteArgs) -> Result<Report, Failu
         (Some(account), _) => accounts::currency_of(client, account)?,
         (None, Some(code)) => parse_currency(code).map_err(Failure::usage)?,
         (None, None) => {
-            let accounts: Accounts = client.get("/v1/accounts")?;
+            let accounts: Accounts = client.get("/v1/accounts?limit=1")?;
             let first = accounts.accounts.first();
             let code = first.map_or("INR", |account| &account.currency);
             parse_currency(code).map_err(Failure::lacks)?

@@ -37,11 +37,11 @@ pub(super) fn list(device: &DeviceView<'_>, query: ListQuery) -> Result<WalletPa
     // The cursor's payment may have changed its status since the previous page.
     let mut offer =
         |it: WalletPayment| !(pager.is_seeking() || is_wanted(&it.row)) || pager.offer(it);
-    let mut account = Vec::new();
+    let mut account = AccountRows::default();
     if query.source != Some(Source::Device) && query.archive.unwrap_or(0) == 0 {
-        account = account_rows(device, lines::mentioning(device.engine, ""));
+        account = AccountRows::read(device, "");
     }
-    let mut account = account.into_iter().peekable();
+    let mut account = account.iter().peekable();
     if query.source != Some(Source::Account) {
         let pages = query.archive.map_or(0..usize::MAX, |it| it..it.saturating_add(1));
         wallet::visit_payments(device.engine, device.shelf, pages, &mut |row| {
@@ -70,10 +70,8 @@ pub(super) fn events(device: &DeviceView<'_>, query: ListQuery) -> Result<Wallet
     let changed = Vec::from_iter(changes.by_ref().take(limit(&query)?.unwrap_or(EVENTS)));
     let (mut page, mut seen, mut account) = (WalletEvents::default(), SortedSet::new(), None);
     for (_, id) in changed.iter().rev() {
-        let payment = own_row(device, id).or_else(|| {
-            let all = || account_rows(device, lines::mentioning(device.engine, ""));
-            account.get_or_insert_with(all).iter().find(|it| has_part(it, id)).cloned()
-        });
+        let payment = own_row(device, id)
+            .or_else(|| account.get_or_insert_with(|| AccountRows::read(device, "")).find(id));
         let id = payment.as_ref().map_or(*id, |it| &it.row.payment.id).to_owned();
         // Limit requests, closes and recalls are nobody's payments.
         let is_wanted = payment.as_ref().is_none_or(|it| {
@@ -115,9 +113,8 @@ pub(crate) fn find(
         let by_payment_id = || lines::mentioning(engine, id).into_iter().find(is_it);
         let line = lines::get(engine, id).or_else(by_payment_id)?;
         // Unless it has parts, only the lines that mention it are needed, for its refunds.
-        let (id, has_parts) = (lines::id(&line), line["request"].as_str().is_some_and(is_in_parts));
-        let related = lines::mentioning(engine, if has_parts { "" } else { id });
-        account_rows(&device, related).into_iter().find(|it| has_part(it, id))
+        let id = lines::id(&line);
+        AccountRows::read(&device, if may_be_part(&line) { "" } else { id }).find(id)
     };
     own_row(&device, id).or_else(from_account).ok_or_else(|| {
         Refusal::missing(format!("payment {id} was not found on this device: see its history"))
@@ -139,12 +136,10 @@ pub(crate) fn paid_from_account(engine: &Engine, request: &PaymentRequest) -> Op
     Some(Leg::new(lines::id(line).to_owned(), whole.total_minor, waits_for))
 }
 
-fn has_part(row: &WalletPayment, id: &str) -> bool {
-    row.row.payment.id == id || row.row.payment.parts.iter().any(|it| it == id)
-}
-
-fn is_in_parts(request: &str) -> bool {
-    request.starts_with(SALE_IN_PARTS)
+/// Whether a line is an offline entry whose request may be paid in parts.
+fn may_be_part(line: &Value) -> bool {
+    line["request"].as_str().is_some_and(|it| it.starts_with(SALE_IN_PARTS))
+        && lines::id(line).len() == lines::ENTRY_ID_LENGTH
 }
 
 fn own_row(device: &DeviceView<'_>, id: &str) -> Option<WalletPayment> {
@@ -196,39 +191,71 @@ fn may_be_uncredited(engine: &Engine, payment: &Payment) -> bool {
         && !(is_credited(&payment.id) && payment.parts.iter().all(is_credited))
 }
 
-/// Converts lines to rows, newest first, without the payments that the device has itself. Each row
-/// has its refunds, and the parts of another device's payment are one row.
-fn account_rows(device: &DeviceView<'_>, mut all: Vec<Value>) -> Vec<WalletPayment> {
-    all.order_by(|it| Reverse((lines::time(it), it["position"].as_u64().unwrap_or(u64::MAX))));
-    let mut returned = SortedMap::new();
-    for line in all.iter().filter(|it| lines::state(it) == "settled") {
-        if let Some(original) = line["refund_of"].as_str() {
-            let sum: &mut u64 = returned.entry(original).or_default();
-            *sum = sum.saturating_add(line["amount_minor"].as_u64().unwrap_or(0));
+/// The account's payments, newest first, without those that the device has itself. A row is built
+/// only when it is asked for.
+#[derive(Default)]
+struct AccountRows {
+    /// The lines of each payment. Another device's offline payment has one for each part.
+    payments: Vec<Vec<Value>>,
+    /// Each line's ID, with the place of its payment.
+    places: Vec<(String, usize)>,
+    /// The refunded amount of each line.
+    returned: SortedMap<String, u64>,
+    currency: String,
+}
+
+impl AccountRows {
+    /// Reads the lines that mention `word`.
+    fn read(device: &DeviceView<'_>, word: &str) -> Self {
+        let mut all = lines::mentioning(device.engine, word);
+        all.order_by(|it| Reverse((lines::time(it), it["position"].as_u64().unwrap_or(u64::MAX))));
+        let currency = device.engine.currency(device.shelf).map(|it| it.code()).unwrap_or_default();
+        let (mut rows, mut sales) = (Self { currency, ..Self::default() }, SortedMap::new());
+        for line in all {
+            let state = lines::state(&line);
+            if let Some(original) = text(&line["refund_of"]).filter(|_| state == "settled") {
+                let sum = rows.returned.entry(original).or_default();
+                *sum = sum.saturating_add(line["amount_minor"].as_u64().unwrap_or(0));
+            }
+            if lines::is_own(device, &line) {
+                continue;
+            }
+            let sale = may_be_part(&line).then(|| text(&line["other"]).zip(text(&line["request"])));
+            let next = rows.payments.len();
+            let at = sale.flatten().map_or(next, |it| *sales.entry((it, state)).or_insert(next));
+            rows.places.push((lines::id(&line).to_owned(), at));
+            match rows.payments.get_mut(at) {
+                Some(parts) => parts.push(line),
+                None => rows.payments.push(vec![line]),
+            }
         }
+        rows
     }
-    let currency = device.engine.currency(device.shelf).map(|it| it.code()).unwrap_or_default();
-    let (mut rows, mut sales) = (Vec::<WalletPayment>::new(), SortedMap::new());
-    for line in all.iter().filter(|it| !lines::is_own(device, it)) {
-        let row = account_row(line, &currency, returned.get(lines::id(line)).copied().unwrap_or(0));
-        let part = &row.row.payment;
-        let sale =
-            line["other"].as_str().zip(line["request"].as_str().filter(|it| is_in_parts(it)));
-        let sale = sale.filter(|_| row.details.key.is_none()).map(|it| (it, lines::state(line)));
-        let at = sale.map_or(rows.len(), |it| *sales.entry(it).or_insert(rows.len()));
-        let Some(whole) = rows.get_mut(at).map(|it| &mut it.row.payment) else {
-            rows.push(row);
-            continue;
-        };
-        if whole.parts.is_empty() {
-            whole.parts.push(whole.id.clone());
+
+    fn iter(&self) -> impl Iterator<Item = WalletPayment> {
+        self.payments.iter().filter_map(|parts| self.row(parts))
+    }
+
+    fn find(&self, id: &str) -> Option<WalletPayment> {
+        self.row(&self.payments[self.places.iter().find(|(it, _)| it == id)?.1])
+    }
+
+    fn row(&self, parts: &[Value]) -> Option<WalletPayment> {
+        let returned = |line| self.returned.get(lines::id(line)).copied().unwrap_or(0);
+        let mut rows = parts.iter().map(|line| account_row(line, &self.currency, returned(line)));
+        let mut newest = rows.next()?;
+        let whole = &mut newest.row.payment;
+        for part in rows.map(|it| it.row.payment) {
+            if whole.parts.is_empty() {
+                whole.parts.push(whole.id.clone());
+            }
+            whole.parts.insert(0, part.id.clone());
+            whole.id = part.id;
+            whole.amount_minor = whole.amount_minor.saturating_add(part.amount_minor);
+            whole.returned_minor = whole.returned_minor.saturating_add(part.returned_minor);
         }
-        whole.parts.insert(0, part.id.clone());
-        whole.id.clone_from(&part.id);
-        whole.amount_minor = whole.amount_minor.saturating_add(part.amount_minor);
-        whole.returned_minor = whole.returned_minor.saturating_add(part.returned_minor);
+        Some(newest)
     }
-    rows
 }
 
 fn account_row(line: &Value, currency: &str, returned_minor: u64) -> WalletPayment {

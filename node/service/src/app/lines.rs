@@ -30,7 +30,7 @@ pub(super) const REREAD_S: u64 = 7 * 86_400;
 const REREAD_INTERVAL_S: u32 = 30;
 /// Length of the ID of a clearing. Only an older journal has one as a line.
 const CLEARING_ID_LENGTH: usize = 12;
-const ENTRY_ID_LENGTH: usize = 64;
+pub(super) const ENTRY_ID_LENGTH: usize = 64;
 /// "saving:", which begins the ID of a transfer from or to savings.
 const SAVINGS_PREFIX: &str = "736176696e673a";
 
