@@ -9,6 +9,7 @@ tools=${TOOLS:-${CARGO_TARGET_DIR:-$PWD/target}/tools}
 . testnet/compatibility/previous.sh
 
 DENY_VERSION=0.19.0
+CDK_VERSION=0.18.3
 AXE_VERSION=4.14.1
 GECKODRIVER_VERSION=0.37.1
 SCHEMATHESIS=schemathesis==4.32.5
@@ -190,6 +191,11 @@ for need; do
     previous-release)
         rust_target wasm32-unknown-unknown
         tool previous-release "$PREVIOUS_RELEASE page" build_previous_release
+        ;;
+    cdk-mintd)
+        packages protobuf-compiler
+        tool cdk-mintd "$CDK_VERSION" cargo install --locked --no-default-features --features fakewallet,sqlite \
+            --version "$CDK_VERSION" cdk-mintd --root
         ;;
     rust-linters)
         cargo clippy --version >/dev/null 2>&1 || rustup component add clippy

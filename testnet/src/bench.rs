@@ -29,6 +29,7 @@ pub mod phone;
 pub mod plot;
 pub mod releases;
 mod report;
+pub mod routes;
 pub mod scale;
 pub mod sets;
 pub mod settle;

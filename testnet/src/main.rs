@@ -168,6 +168,8 @@ enum Bench {
     /// Measures requests, idle load and a backup. Each bank has as many closed escrow holds as
     /// customers.
     Scale(bench::scale::ScaleArgs),
+    /// Time the routes and commands on a usual bank and shop, and on ten times that.
+    Routes(bench::routes::RoutesArgs),
     /// Measure the mesh's data usage, gateway load and payee losses.
     Mesh(bench::mesh::MeshArgs),
     /// Compare a five-year-old bank and shop with new ones: memory, start-up and CPU time.
@@ -309,6 +311,9 @@ fn main() -> ExitCode {
         }
         Command::Bench { bench: Bench::Http(args) } => finish(args.json, bench::http::run(&args)),
         Command::Bench { bench: Bench::Scale(args) } => finish(args.json, bench::scale::run(&args)),
+        Command::Bench { bench: Bench::Routes(args) } => {
+            finish(args.json, bench::routes::run(&args))
+        }
         Command::Bench { bench: Bench::Counter(args) } => {
             finish(args.json, bench::customer_api::run(&args))
         }

@@ -43,6 +43,11 @@ impl Program {
         Ok(Self { child, output: Vec::new(), unread, _group: group })
     }
 
+    /// Returns the process ID.
+    pub fn pid(&self) -> u32 {
+        self.child.id()
+    }
+
     /// Waits for the next line of output.
     ///
     /// # Errors

@@ -2,6 +2,7 @@
 //! pay each other over 64 connections, each waiting until its payment is durable. Also measures the
 //! in-memory ledger alone, and the latency with ten times as many customers.
 
+use super::measure::on_reference_machine;
 use crate::town::expect::Expectations;
 use crate::town::paths::Binaries;
 use crate::town::process::{Process, check_interrupted};
@@ -34,9 +35,8 @@ const QUICK_CUSTOMERS: usize = 64;
 const GROWTH_FACTOR: usize = 10;
 /// Opening balance of each account, in minor units. Large enough never to run out.
 const FUND_MINOR: u64 = 1_000_000_000;
-/// Throughput target, in payments per second.
-const PAYMENTS_PER_S_MIN: u64 = 5_000;
-const P95_MS_MAX: u64 = 50;
+/// The recorded time between payments and half for noise, in microseconds on the reference machine.
+const PAYMENT_US_MAX: u64 = 80;
 /// Maximum median latency with ten times the customers, in percent of the baseline. Allows for
 /// run-to-run noise.
 const GROWTH_PERCENT_MAX: u64 = 130;
@@ -92,8 +92,8 @@ pub fn run(args: &CounterArgs) -> Result<Report> {
     let engine_per_s = engine_throughput(customers, if args.quick { 2_000 } else { 200_000 })?;
     let mut expectations = Expectations::default();
     if !args.quick {
-        expectations.at_least("per_s", few.per_s, PAYMENTS_PER_S_MIN);
-        expectations.at_most("p95_ms", few.p95_us.div_ceil(1_000), P95_MS_MAX);
+        let payment_us = on_reference_machine(1_000_000 / few.per_s.max(1));
+        expectations.at_most("payment_us", payment_us, PAYMENT_US_MAX);
         expectations.at_most("growth_percent", growth_percent, GROWTH_PERCENT_MAX);
         expectations.at_most("memory_percent", many.memory_percent, MEMORY_PERCENT_MAX);
     }

@@ -13,6 +13,7 @@ pub use hundi_sim::cpu_time::{process_ns, thread_ns};
 pub const LENGTH_BYTES: u64 = 2;
 /// Number of signatures verified to calibrate the machine's speed.
 const CALIBRATION_SIGNATURES: usize = 4_000;
+const REFERENCE_VERIFICATIONS_PER_S: u64 = 32_000;
 
 /// Measures unbatched signature verifications per second of thread CPU time, as a baseline for the
 /// machine's current speed.
@@ -26,6 +27,11 @@ pub fn verifications_per_s() -> u64 {
     let from = thread_ns();
     let held = signed.iter().filter(|(id, it)| verify(&public, id, it).is_ok()).count();
     held as u64 * 1_000_000_000 / thread_ns().saturating_sub(from).max(1)
+}
+
+/// Scales a time to the machine of the manual's figures, by this one's speed of checking signatures.
+pub fn on_reference_machine(time: u64) -> u64 {
+    time * verifications_per_s() / REFERENCE_VERIFICATIONS_PER_S
 }
 
 /// Tracks the CPU time and memory of two nodes that alternate on one thread.

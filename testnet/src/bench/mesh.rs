@@ -10,6 +10,7 @@ mod device;
 mod district;
 mod load;
 mod meter;
+mod mint;
 mod scale;
 mod village;
 mod wallet;
@@ -26,6 +27,7 @@ use customers::Customers;
 use meter::Meter;
 use serde::Serialize;
 use serde_json::{Value, json};
+use std::path::PathBuf;
 use std::thread;
 use std::time::{Duration, Instant};
 use wallet::Wallet;
@@ -93,6 +95,9 @@ pub struct MeshArgs {
     /// Number of payments that each phone makes before `load` measures.
     #[arg(long, value_name = "N", default_value_t = 64)]
     pub history: u32,
+    /// The `cdk-mintd` program that `load` compares with. `testnet/install.sh cdk-mintd` builds it.
+    #[arg(long, value_name = "FILE")]
+    pub peer: Option<PathBuf>,
     /// Number of customers of the large bank in the `scale` case.
     #[arg(long, value_name = "N", default_value_t = 1_000_000, value_parser = value_parser!(u32).range(1_000..=5_000_000))]
     pub large: u32,

@@ -2,6 +2,7 @@
 //! Each latency is also measured with the CPU throttled sixfold, to model a cheap phone.
 
 use super::group::Large;
+use super::measure::on_reference_machine;
 use crate::harness::browser::{Driver, Window};
 use crate::harness::test_bank::Counter;
 use crate::harness::village::VillageBox;
@@ -102,7 +103,9 @@ pub fn run() -> Result<Report> {
     }
     let mut expectations = Expectations::default();
     for (name, goal) in TARGETS {
-        expectations.at_most(name, figures[name], goal);
+        let scale =
+            if name.ends_with("_kb") { std::convert::identity } else { on_reference_machine };
+        expectations.at_most(name, scale(figures[name]), goal);
     }
     let (facts, elapsed_ms) = (json!(figures), progress.elapsed_ms());
     Ok(Report { facts, expectations, elapsed_ms, ..Report::default() })

@@ -1,6 +1,7 @@
 //! Measures a test network of ten phones (`bench up`): the time until `up` prints its line, and the
 //! time that `revert` takes.
 
+use super::measure::on_reference_machine;
 use crate::town::paths::{self, Binaries};
 use crate::town::report::Report;
 use anyhow::{Context, Result, ensure};
@@ -41,8 +42,8 @@ pub fn run(args: &UpArgs) -> Result<Report> {
         let median = times[times.len() / 2];
         report.facts[format!("{name}_ms")] = json!(median);
         report.facts[format!("{name}_slowest_ms")] = json!(times.last());
-        report.facts[format!("{name}_percent_of_limit")] = json!(median * 100 / limit);
-        report.expectations.at_most(format!("{name}, in milliseconds"), median, limit);
+        let name = format!("{name}, in milliseconds on the reference machine");
+        report.expectations.at_most(name, on_reference_machine(median), limit);
     }
     report.elapsed_ms = elapsed_ms(started);
     Ok(report)

@@ -173,3 +173,17 @@ fn ageing_bench_compares_two_ages() {
         (9, 401)
     );
 }
+
+#[test]
+#[ignore = "long: a bench"]
+fn every_step_of_routes_bench_succeeds() {
+    let args = ["bench", "routes", "--json", "--customers=20", "--rounds=1"];
+    let output = Command::new(PROGRAM).args(args).output().unwrap();
+    let progress = String::from_utf8_lossy(&output.stderr);
+    let report: Value = serde_json::from_slice(&output.stdout).expect(&progress);
+    // Only the checks in percent depend on the machine's speed.
+    for check in report["expectations"].as_array().unwrap() {
+        assert!(check["name"].as_str().unwrap().ends_with("percent"), "{check}");
+    }
+    assert!(report["timed"].as_u64() > Some(300), "{}", report["untimed"]);
+}

@@ -97,12 +97,11 @@ fn settle_bench_runs_on_postgres() {
     assert_eq!(by_gateways.keys().collect::<Vec<_>>(), ["1", "2", "4"]);
     assert!(by_gateways.values().all(|per_s| number(per_s) > 0), "{postgres}");
     let rows = postgres["by_gateways"].as_array().unwrap();
-    assert_eq!((rows.len(), &rows[0]["ratio"]), (5, &1.0.into()));
+    assert_eq!((rows.len(), &rows[0]["ratio"]), (6, &1.0.into()));
     for row in rows {
         for time in ["catching_up_us", "deciding_us", "committing_us", "gateways_cpu_us"] {
             assert!(row[time].as_f64().unwrap() > 0.0, "{time} of {row}");
         }
-        assert!(number(&row["computed"]["own_cores_per_s"]) > 0, "{row}");
     }
     assert!(number(&postgres["with_signatures_per_s"]) > 0);
     // The benchmark removes its files, and runs only the selected part.

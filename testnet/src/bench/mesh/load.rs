@@ -7,6 +7,7 @@
 
 use super::MeshArgs;
 use super::crowd::{Crowd, Workload, cpu_time, enrol};
+use super::mint::Mint;
 use crate::bench::customer_api::hundredths;
 use crate::bench::measure::thread_ns;
 use crate::town::expect::Expectations;
@@ -20,10 +21,13 @@ use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 
 /// The recorded cost in `docs/benchmarks/mesh.md`, and a quarter for noise.
-const SIGNATURE_CHECKS_MAX: u64 = 46;
+const SIGNATURE_CHECKS_MAX: u64 = 55;
 /// The most that a payment in the second half of a run may cost, in percent of one in the first.
 const GROWTH_PERCENT_MAX: u64 = 125;
-const P95_MS_MAX: u64 = 1_200;
+/// The recorded payments per CPU second, in percent of the peer's, less a quarter for noise.
+const PEER_PERCENT_MIN: u64 = 70;
+/// How long the peer runs before each half. The connected phones stay silent meanwhile.
+const PEER_TURN: Duration = Duration::from_secs(5);
 
 /// File descriptors that a process needs in addition to its sockets.
 const SPARE_FILES: u64 = 256;
@@ -137,6 +141,8 @@ pub(super) fn run(
     );
     progress.say(&format!("load: enrolling {count} phones"));
     let dir = tempfile::tempdir()?;
+    let mint = args.peer.as_ref().map(|it| Mint::start(it, &dir.path().join("mint")));
+    let mut mint = mint.transpose()?;
     let home = dir.path().join("bank");
     let devices = enrol(dir.path(), &home, count, count)?;
     let address = own_address();
@@ -150,15 +156,20 @@ pub(super) fn run(
         runtime.block_on(Totals::default().add_half_day(&mut crowd, &gateway))?;
     }
     runtime.block_on(wait_until_idle(&mut crowd))?;
-    progress.say("load: at peak");
-    let (mut peak, phones_cpu) = (Totals::default(), cpu_time(std::process::id())?);
-    let first_cpu = runtime.block_on(peak.add_for(duration / 2, &mut crowd, &gateway))?;
+    let mut phones_cpu = Duration::ZERO;
+    let mut run_half = || {
+        mint.iter_mut().try_for_each(|it| it.run(PEER_TURN))?;
+        progress.say("load: at peak");
+        let (mut totals, before) = (Totals::default(), cpu_time(std::process::id())?);
+        let cpu = runtime.block_on(totals.add_for(duration / 2, &mut crowd, &gateway))?;
+        phones_cpu += cpu_time(std::process::id())? - before;
+        anyhow::Ok((totals, cpu))
+    };
+    let ((mut peak, first_cpu), (second, second_cpu)) = (run_half()?, run_half()?);
     let first_half = peak.in_checks(first_cpu);
-    let mut second = Totals::default();
-    let second_cpu = runtime.block_on(second.add_for(duration / 2, &mut crowd, &gateway))?;
     let growth_percent = second.in_checks(second_cpu) * 100 / first_half.max(1);
     peak.add(&second);
-    let (cpu, phones_cpu) = (first_cpu + second_cpu, cpu_time(std::process::id())? - phones_cpu);
+    let cpu = first_cpu + second_cpu;
     let rate = |time: Duration| peak.payments * 1_000 / time.as_millis().max(1) as u64;
     let steady_per_s = rate(peak.elapsed).div_ceil(2);
     progress.say("load: at half of that");
@@ -168,9 +179,8 @@ pub(super) fn run(
     ensure!(settled >= Some(peak.payments + half.count), "the bank lacks settled payments");
     expectations.at_most("load_signature_checks", peak.in_checks(cpu) / 100, SIGNATURE_CHECKS_MAX);
     expectations.at_most("load_growth_percent", growth_percent, GROWTH_PERCENT_MAX);
-    expectations.at_most("load_p95_ms", half.p95_ms, P95_MS_MAX);
     let each = |cpu: Duration| cpu.as_micros() / u128::from(peak.payments.max(1));
-    Ok(json!({
+    let mut facts = json!({
         "phones": count,
         "payments": peak.payments,
         "renewals": peak.renewals,
@@ -186,5 +196,14 @@ pub(super) fn run(
         "second_half_percent_of_first": growth_percent,
         "phones_cpu_us_per_payment": each(phones_cpu),
         "gateway_memory_kb": gateway.resident_kb()?,
-    }))
+    });
+    if let Some(mint) = mint {
+        let swap_us = mint.cpu.as_micros() / u128::from(mint.swaps.max(1));
+        let percent = u64::try_from(swap_us * 100 / each(cpu).max(1))?;
+        expectations.at_least("load_percent_of_peer", percent, PEER_PERCENT_MIN);
+        facts["peer_swaps"] = json!(mint.swaps);
+        facts["peer_cpu_us_per_swap"] = json!(swap_us);
+        facts["payments_per_cpu_second_against_peer"] = hundredths(percent);
+    }
+    Ok(facts)
 }

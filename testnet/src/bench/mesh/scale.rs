@@ -5,6 +5,7 @@
 use super::crowd::{Crowd, Workload, enrol};
 use super::{customers, wait_until};
 use crate::bench::customer_api::{self, hundredths};
+use crate::bench::measure::on_reference_machine;
 use crate::town::expect::Expectations;
 use crate::town::paths::Binaries;
 use crate::town::process::Process;
@@ -21,8 +22,8 @@ use tempfile::TempDir;
 const PHONES: u32 = 200;
 const ROUNDS: u32 = 3;
 const GROWTH_PERCENT_MAX: u64 = 150;
-/// Maximum restart time, in milliseconds: the deadline for a gateway failover.
-const RESTART_MS_MAX: u64 = 30_000;
+/// The recorded restart time and half for noise, in milliseconds on the reference machine.
+const RESTART_MS_MAX: u64 = 19_000;
 
 /// Compares a bank with `customers` customers and one a hundredth its size. Each measurement lasts
 /// `duration`.
@@ -77,7 +78,7 @@ pub(super) fn run(
         runtime.block_on(crowd.pay_once(address))?;
         restart_ms.push(u64::try_from(begun.elapsed().as_millis())?);
     }
-    expectations.at_most("scale_restart_ms", restart_ms[1], RESTART_MS_MAX);
+    expectations.at_most("scale_restart_ms", on_reference_machine(restart_ms[1]), RESTART_MS_MAX);
     (facts["memory_kb"], facts["restart_ms"]) = (json!(memory_kb), json!(restart_ms));
     Ok(facts)
 }

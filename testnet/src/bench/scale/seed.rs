@@ -34,7 +34,7 @@ pub(in super::super) fn customer(number: u32) -> CustomerId {
 }
 
 /// Opens the accounts, and passes one amount from each account to the next through an escrow hold.
-pub(super) fn fill(dir: &Path, customers: u32) -> Result<()> {
+pub(in super::super) fn fill(dir: &Path, customers: u32) -> Result<()> {
     let (amount, currency) = (Amount::new(100)?, Currency::new("INR")?);
     let fund = Operation {
         kind: OperationKind::Fund(customer(0)),

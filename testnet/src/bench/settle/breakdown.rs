@@ -1,5 +1,5 @@
-//! Cost breakdown for gateways that share a journal: time under the write lock, CPU time, and the
-//! throughput bounds computed from them. [`super::postgres`] runs the gateways.
+//! Cost breakdown for gateways that share a journal: time under the write lock, and CPU time.
+//! [`super::postgres`] runs the gateways.
 
 use crate::bench::figures::decimal;
 use anyhow::{Context, Result};
@@ -30,15 +30,14 @@ pub struct Split {
 impl Split {
     /// Returns the throughput, in payments per second.
     pub(super) fn per_s(&self) -> u64 {
-        self.rate(self.wall)
+        quotient(u128::from(self.payments) * 1_000_000_000, self.wall.as_nanos())
     }
 
     /// Returns this run's report row. `one` is the single-gateway baseline.
-    pub(super) fn to_json(&self, one: &Self, cores: u32) -> Value {
+    pub(super) fn to_json(&self, one: &Self) -> Value {
         let each = |time: Duration| decimal(quotient(time.as_nanos(), self.payments.into()));
         let ratio = |per_s: u64| decimal(quotient(u128::from(per_s) * 1_000, one.per_s().into()));
         let turns: u64 = self.locks.iter().map(|lock| lock.turns).sum();
-        let (these_cores, own_cores) = (self.cpu_bound(cores), self.lock_bound(one));
         json!({
             "gateways": self.locks.len(),
             "per_s": self.per_s(),
@@ -51,12 +50,6 @@ impl Split {
             "hand_over_us": each(self.hand_over()),
             "gateways_cpu_us": each(self.gateways_cpu),
             "postgres_cpu_us": each(self.postgres_cpu),
-            "computed": {
-                "these_cores_per_s": these_cores,
-                "these_cores_ratio": ratio(these_cores),
-                "own_cores_per_s": own_cores,
-                "own_cores_ratio": ratio(own_cores),
-            },
         })
     }
 
@@ -67,25 +60,6 @@ impl Split {
     /// Returns the time spent passing the write lock between gateways, when none was using it.
     fn hand_over(&self) -> Duration {
         self.wall.saturating_sub(self.lock_time(|it| it.catching_up + it.deciding + it.committing))
-    }
-
-    /// Returns the throughput at which this run's CPU cost would saturate every core.
-    fn cpu_bound(&self, cores: u32) -> u64 {
-        self.rate((self.gateways_cpu + self.postgres_cpu) / cores.max(1))
-    }
-
-    /// Estimates the throughput if each gateway had its own cores. Assumes that each lock holder
-    /// replays the previous holder's events, then decides and commits as fast as a single gateway.
-    /// Replay cost is the CPU time beyond the baseline `one`, divided by the number of replaying
-    /// gateways.
-    fn lock_bound(&self, one: &Self) -> u64 {
-        let followers = u32::try_from(self.locks.len().saturating_sub(1)).unwrap_or(u32::MAX);
-        let replay = self.gateways_cpu.saturating_sub(one.gateways_cpu).checked_div(followers);
-        self.rate(one.lock_time(|it| it.deciding + it.committing) + replay.unwrap_or_default())
-    }
-
-    fn rate(&self, time: Duration) -> u64 {
-        quotient(u128::from(self.payments) * 1_000_000_000, time.as_nanos())
     }
 }
 
@@ -131,17 +105,12 @@ mod tests {
     }
 
     #[test]
-    fn throughput_bounds_are_computed_from_lock_and_cpu_times() {
+    fn row_has_rate_ratio_and_times_per_payment() {
         let one = run(1, 25, [0, 8, 12], [15, 20]);
-        let row = run(4, 50, [4, 3, 5], [30, 20]).to_json(&one, 2);
+        let row = run(4, 50, [4, 3, 5], [30, 20]).to_json(&one);
         assert_eq!((&row["per_s"], &row["ratio"]), (&json!(20_000), &json!(0.5)));
         assert_eq!((&row["catching_up_us"], &row["hand_over_us"]), (&json!(16.0), &json!(2.0)));
         assert_eq!(row["payments_per_turn"], 2_500);
-        // Each payment costs 50 us of CPU, spread over two cores. With separate cores it would cost
-        // 20 us under the write lock plus 5 us of event replay.
-        assert_eq!(row["computed"]["these_cores_per_s"], 40_000);
-        assert_eq!(row["computed"]["own_cores_per_s"], 40_000);
-        assert_eq!(one.to_json(&one, 2)["computed"]["own_cores_per_s"], 50_000);
     }
 
     #[test]

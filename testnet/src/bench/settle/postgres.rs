@@ -4,7 +4,6 @@
 
 use super::breakdown::{Split, family_cpu};
 use super::load;
-use super::report::cores;
 use super::world::{World, secrets};
 use crate::bench::measure::process_ns;
 use crate::town::postgres::Server;
@@ -12,6 +11,7 @@ use crate::town::process::check_interrupted;
 use anyhow::{Context, Result, ensure};
 use futures::future::try_join_all;
 use hundi_gateway_runtime::bank::archiver::load as load_bank;
+use hundi_gateway_runtime::bank::handle::BankHandle;
 use hundi_gateway_runtime::bank::task;
 use hundi_gateway_runtime::recovery::verify::audit;
 use hundi_gateway_storage::journal::postgres::{Address, Options, Postgres};
@@ -25,15 +25,17 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
 use tokio::sync::mpsc;
+use tokio::task::JoinHandle;
 use tokio_postgres::Client;
 
 /// Gateway counts and routing strategies to measure. The first is the baseline.
-pub(super) const GATEWAY_CONFIGS: [(usize, Routing); 5] = [
+pub(super) const GATEWAY_CONFIGS: [(usize, Routing); 6] = [
     (1, Routing::Any),
     (2, Routing::Any),
     (4, Routing::Any),
     (2, Routing::ByPayer),
     (4, Routing::ByPayer),
+    (2, Routing::First),
 ];
 /// Default number of runs per configuration. The median is reported.
 pub(super) const RUNS: u32 = 3;
@@ -41,6 +43,8 @@ pub(super) const RUNS: u32 = 3;
 const INITIAL_EVENTS_PER_COMMIT: usize = 4_096;
 /// Capacity of the queue of record batches awaiting publication, as in a gateway.
 const PUBLISH_QUEUE: usize = 64;
+/// Pause between the queries of a gateway that only reads.
+const READ_PAUSE: Duration = Duration::from_millis(2);
 
 /// How payments are assigned to gateways.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,6 +53,8 @@ pub enum Routing {
     Any,
     /// All payments of a payer go to one gateway, in order.
     ByPayer,
+    /// The first gateway gets all payments, and the others answer queries.
+    First,
 }
 
 impl Routing {
@@ -56,6 +62,7 @@ impl Routing {
         match self {
             Self::Any => "any",
             Self::ByPayer => "by payer",
+            Self::First => "second reads",
         }
     }
 }
@@ -99,12 +106,21 @@ pub struct Shared {
 }
 
 impl Shared {
+    /// Returns the rate beside a gateway that only reads, in thousandths of the rate alone.
+    pub(super) fn beside_reader(&self) -> u64 {
+        let rate = |routing| {
+            let first = self.by_gateways.iter().find(|it| it.routing == routing);
+            first.map_or(0, |it| it.median().per_s())
+        };
+        rate(Routing::First) * 1_000 / rate(Routing::Any).max(1)
+    }
+
     pub(super) fn to_json(&self) -> Value {
         let rate = |it: &Tried| (it.gateways.to_string(), json!(it.median().per_s()));
         let by = self.by_gateways.iter().filter(|it| it.routing == Routing::Any).map(rate);
         let one = self.by_gateways.first().map(Tried::median).unwrap_or_default();
         let row = |tried: &Tried| {
-            let mut row = tried.median().to_json(&one, u32::try_from(cores()).unwrap_or(u32::MAX));
+            let mut row = tried.median().to_json(&one);
             row["routing"] = json!(tried.routing.name());
             row["runs_per_s"] = tried.runs.iter().map(Split::per_s).collect();
             row
@@ -184,7 +200,9 @@ impl<'a> Gateways<'a> {
             let own = self.items.iter().zip(payers).filter(|(_, payer)| payer % queues == queue);
             self.world.prepare(&own.map(|(item, _)| item.clone()).collect::<Vec<_>>(), self.batch)
         };
-        let split = self.settle(gateways, (0..queues).map(prepare).collect::<Result<_>>()?)?;
+        let writers = if routing == Routing::First { 1 } else { gateways };
+        let queues = (0..queues).map(prepare).collect::<Result<_>>()?;
+        let split = self.settle([gateways, writers], queues)?;
         let (routing, per_s) = (routing.name(), split.per_s());
         say(&format!("PostgreSQL, gateways: {gateways} ({routing}), {per_s} payments a second"));
         self.results.by_gateways[at].runs.push(split);
@@ -198,14 +216,18 @@ impl<'a> Gateways<'a> {
     pub(super) fn finish(mut self, say: impl Fn(&str)) -> Result<Shared> {
         let decode = |items| Submission::decode(&self.world.network().id(), items);
         let submissions = self.items.chunks(self.batch).map(decode).collect();
-        let per_s = self.settle(1, vec![submissions])?.per_s();
+        let per_s = self.settle([1, 1], vec![submissions])?.per_s();
         say(&format!("PostgreSQL, with signatures, {per_s} payments a second"));
         Ok(Shared { with_signatures: per_s, ..self.results })
     }
 
     /// Runs the gateways until every submission is acknowledged, then audits the journal. `queues`
-    /// has either one queue shared by all gateways, or one per gateway.
-    fn settle(&mut self, gateways: usize, queues: Vec<Vec<Submission>>) -> Result<Split> {
+    /// has either one queue shared by all `writers`, or one for each. The other gateways read.
+    fn settle(
+        &mut self,
+        [gateways, writers]: [usize; 2],
+        queues: Vec<Vec<Submission>>,
+    ) -> Result<Split> {
         let payments = queues.iter().flatten().map(Submission::len).sum::<usize>() as u64;
         let (journal, address) = self.reset_database()?;
         let network = self.world.network();
@@ -225,9 +247,12 @@ impl<'a> Gateways<'a> {
         self.runtime.block_on(async { banks[0].begin_signing().await });
         let postgres_before = family_cpu(self.server.pid())?;
         let (cpu_before_ns, from) = (process_ns(), Instant::now());
-        let served = banks.chunks(gateways / queues.len()).zip(queues);
+        let readers = banks[writers..].iter().map(|it| self.runtime.spawn(read(it.clone())));
+        let readers = Vec::from_iter(readers);
+        let served = banks[..writers].chunks(writers / queues.len()).zip(queues);
         let loads = try_join_all(served.map(|(banks, queue)| load::distribute(banks, queue)));
         let answered: u64 = self.runtime.block_on(loads)?.into_iter().sum();
+        readers.iter().for_each(JoinHandle::abort);
         let split = Split {
             payments,
             events: 0,
@@ -278,6 +303,13 @@ impl<'a> Gateways<'a> {
         }
         self.runtime.block_on(flush_database(&client))?;
         Ok((journal, address))
+    }
+}
+
+/// Queries a gateway until it stops. Each query first applies the other gateways' commits.
+async fn read(bank: BankHandle) {
+    while bank.ask(|it| it.events()).await.is_ok() {
+        tokio::time::sleep(READ_PAUSE).await;
     }
 }
 

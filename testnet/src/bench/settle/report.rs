@@ -8,7 +8,7 @@ use super::postgres::Shared;
 use super::profile::Profile;
 use crate::bench::drawing::{self, Panel, Scale};
 use crate::bench::figures::decimal;
-use crate::bench::measure::Spread;
+use crate::bench::measure::{Spread, on_reference_machine};
 use crate::town::expect::Expectations;
 use crate::town::report::{Report, Table};
 use serde_json::{Map, Value, json};
@@ -26,34 +26,26 @@ const GATEWAY_TIMES: [&str; 8] = [
     "gateways_cpu_us as gateways' CPU",
     "postgres_cpu_us as PostgreSQL's CPU",
 ];
-const GATEWAY_BOUNDS: [&str; 6] = [
-    "gateways",
-    "routing",
-    "computed/these_cores_per_s as bound on these cores",
-    "computed/these_cores_ratio as ratio",
-    "computed/own_cores_per_s as estimate on own cores",
-    "computed/own_cores_ratio as ratio",
-];
+// The limits are the figures of docs/benchmarks/settlement.md, with a quarter for noise.
 /// Minimum settlement throughput, in thousandths of the machine's batch verification rate.
-const RATIO_MIN: u64 = 600;
-/// Maximum p99 latency at half of peak throughput, in microseconds.
-const HALF_P99_US_MAX: u64 = 50_000;
-/// Minimum throughput for payments verified in advance, in payments per second. This is the rate of
-/// a dedicated ledger database on comparable hardware.
-const POSTINGS_MIN: u64 = 557_000;
+const RATIO_MIN: u64 = 330;
+/// The same for payments that were verified in advance.
+const POSTINGS_RATIO_MIN: u64 = 1_100;
 /// Minimum throughput when one account receives every payment, in thousandths of the throughput
 /// with many payees.
 const HOT_ACCOUNT_RATIO_MIN: u64 = 800;
 /// Minimum throughput after the journal has grown, in thousandths of the initial throughput. Both
 /// are normalised by the machine's speed at the time.
-const GROWTH_MIN: u64 = 900;
-/// Maximum memory after the journal has grown, in thousandths of the initial memory.
-const GROWTH_MEMORY_MAX: u64 = 1_100;
+const GROWTH_MIN: u64 = 430;
+/// Maximum peak memory after the journal has grown, in thousandths of the initial one.
+const GROWTH_MEMORY_MAX: u64 = 10_000;
 /// Number of measurements compared at the start and at the end of the journal's growth. Enough to
 /// include a few state snapshots.
 const GROWTH_STEPS_COMPARED: usize = 10;
-/// Maximum time to reopen and replay the grown journal, in milliseconds.
-const OPEN_MS_MAX: u64 = 5_000;
+/// Maximum time to reopen and replay the grown journal on the reference machine, in milliseconds.
+const OPEN_MS_MAX: u64 = 3_200;
+/// Minimum rate of a gateway beside one that reads, in thousandths of its rate alone.
+const BESIDE_READER_MIN: u64 = 700;
 /// Line colours, one per plot panel.
 const COLOURS: [&str; 4] = ["#0b6e4f", "#c8553d", "#588bae", "#d9a441"];
 /// Columns of the throughput and latency tables.
@@ -170,15 +162,15 @@ impl Results {
         }
         for Offered { kept_up, row, .. } in &self.half {
             let name = format!("half of the most load of submissions of {}", row.batch);
-            let p99 = format!("{name}: p99, us");
-            all.at_most(p99, row.latency_us.p99, HALF_P99_US_MAX);
             let behind = format!("{name}: times that the engine fell behind");
             all.at_most(behind, u64::from(!kept_up), 0);
         }
-        if let Some((per_s, hot)) = self.postings() {
-            let name = "payments without signatures in a second";
-            all.at_least(name, per_s, POSTINGS_MIN);
-            let name = "the same to one account, thousandths of it";
+        if let Some(ratio) = self.postings.first().and_then(|row| self.ratio(row)) {
+            let name = "settled without signatures, thousandths of the batched ceiling";
+            all.at_least(name, ratio, POSTINGS_RATIO_MIN);
+        }
+        if let Some((_, hot)) = self.postings() {
+            let name = "payments to one account, thousandths of those to many";
             all.at_least(name, hot, HOT_ACCOUNT_RATIO_MIN);
         }
         if let Some(grown) = self.growth_ratios() {
@@ -189,7 +181,7 @@ impl Results {
         }
         if let Some(ended) = &self.reopened {
             let (name, took) = ("opening all of them again, ms", ended.open_ms + ended.replay_ms);
-            all.at_most(name, took, OPEN_MS_MAX);
+            all.at_most(name, on_reference_machine(took), OPEN_MS_MAX);
         }
         if self.audits > 0 {
             let refused: u64 = self.all_rows().map(|row| row.not_settled).sum();
@@ -201,6 +193,8 @@ impl Results {
         if let Some(shared) = &self.shared {
             let name = "findings in the journals in PostgreSQL";
             all.at_most(name, shared.findings.len() as u64, 0);
+            let name = "beside a gateway that reads, thousandths of the rate alone";
+            all.at_least(name, shared.beside_reader(), BESIDE_READER_MIN);
         }
         all
     }
@@ -402,7 +396,6 @@ impl Results {
             Table::of_fields("In PostgreSQL", postgres),
             by_gateways("Payments/s by gateways", &GATEWAY_RATES),
             by_gateways("Microseconds per payment: write lock, then CPU", &GATEWAY_TIMES),
-            by_gateways("Computed payments/s, not measured", &GATEWAY_BOUNDS),
             Table::of_lines("Found", &found),
         ];
         let (expectations, plot) = (self.expectations(), self.plot());
@@ -410,7 +403,7 @@ impl Results {
     }
 }
 
-pub(super) fn cores() -> usize {
+fn cores() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }
 

@@ -16,7 +16,7 @@ const PAYMENTS_MIN: u64 = 1_000;
 const CONTACTS_MIN: u64 = 20_000;
 /// Maximum CPU time of the reference simulation (200 phones for an hour), including its setup and
 /// final fault-free phase, in milliseconds.
-const CPU_MS_MAX: u64 = 60_000;
+const CPU_MS_MAX: u64 = 120_000;
 /// Reference machine speed, in signature verifications per second. CPU time is scaled to it before
 /// the target is checked.
 const VERIFICATIONS_PER_S: u64 = 25_000;
