@@ -21,7 +21,7 @@ pub(super) fn limit(client: &Client, amount: Option<&str>) -> Result<Report, Fai
         return Ok(Report { exit: EXIT_REFUSED, ..Report::answered(shown, &balance) });
     };
     let Some(amount) = amount else {
-        let history: History = client.get("/v1/wallet/payments?source=device&limit=200")?;
+        let history: History = client.get("/v1/history")?;
         let last = history.payments.iter().find(|it| it.asked_minor.is_some());
         // Ignore an old rejection if the requested limit has since been granted.
         let last = last.filter(|it| it.asked_minor > Some(balance.granted_minor));

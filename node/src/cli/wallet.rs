@@ -209,9 +209,8 @@ pub(super) fn refund(
     let before = original.returned_minor;
     if before > 0 && !again {
         // A user who saw no response may repeat the command, so reject a recent identical refund.
-        let source = if is_online { "account" } else { "device" };
         let history: History =
-            client.get(&format!("/v1/wallet/payments?source={source}&limit=200"))?;
+            client.get(if is_online { "/v1/wallet/payments" } else { "/v1/history" })?;
         let since = daemon_time(client).saturating_sub(DUPLICATE_REFUND_WINDOW.as_secs());
         let is_same = |it: &Payment| {
             (it.kind == "refund" && it.direction == "out" && it.time >= since)

@@ -24,7 +24,7 @@ const STEPS: &str = include_str!("routes/steps.txt");
 const FACTOR: u32 = 10;
 /// The most that a call may take at the large bank, in percent of its time at the usual one.
 const GROWTH_PERCENT_MAX: u64 = 400;
-/// The same for a call whose answer is ten times as long.
+/// The growth limit of a call whose cost is linear in the size, in percent.
 const LINEAR_PERCENT_MAX: u64 = 2_000;
 /// Shorter times are mostly noise, and count as this.
 const NOISE_US: u64 = 5_000;

@@ -29,7 +29,7 @@ const GATEWAY_TIMES: [&str; 8] = [
 // The limits are the figures of docs/benchmarks/settlement.md, with a quarter for noise.
 /// Minimum settlement throughput, in thousandths of the machine's batch verification rate.
 const RATIO_MIN: u64 = 330;
-/// The same for payments that were verified in advance.
+/// Minimum throughput of pre-verified payments, in thousandths of the batch verification rate.
 const POSTINGS_RATIO_MIN: u64 = 1_100;
 /// Minimum throughput when one account receives every payment, in thousandths of the throughput
 /// with many payees.
