@@ -12,6 +12,7 @@ DENY_VERSION=0.19.0
 CDK_VERSION=0.18.3
 AXE_VERSION=4.14.1
 GECKODRIVER_VERSION=0.37.1
+SEAWEEDFS_VERSION=4.18
 SCHEMATHESIS=schemathesis==4.32.5
 KUBERNETES_VALIDATE=kubernetes-validate==1.37.0
 BROKER_CLIENTS=(pika==1.5.2 nats-py==2.17.0)
@@ -164,6 +165,10 @@ for need; do
     patroni) install_patroni ;;
     pgbackrest) install_postgres && packages pgbackrest ;;
     proxies) install_proxies ;;
+    seaweedfs)
+        ! command -v micromamba >/dev/null ||
+            tool seaweedfs "$SEAWEEDFS_VERSION" micromamba create -y -q -c conda-forge "seaweedfs=$SEAWEEDFS_VERSION" -p
+        ;;
     softhsm) packages softhsm2 ;;
     brokers) install_brokers ;;
     dpkg) packages binutils systemd ;;

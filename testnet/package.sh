@@ -150,8 +150,12 @@ if [ -z "$DPKG_ROOT" ]; then
     chown hundi-gateway:hundi-gateway /var/lib/hundi-gateway
     if [ -d /run/systemd/system ]; then
         systemctl daemon-reload
-        # Whoever runs goes on with the new one.
-        systemctl try-restart hundi-gateway.service
+        # A running gateway keeps running if the new one would refuse its settings.
+        if systemctl -q is-active hundi-gateway.service && ! hundi-bank run --check >/dev/null; then
+            echo "hundi-gateway: not restarted. Correct the above, then run: systemctl restart hundi-gateway" >&2
+        else
+            systemctl try-restart hundi-gateway.service
+        fi
     fi
 fi
 SCRIPT

@@ -50,6 +50,7 @@ services:
         cp keys/bank /run/bank/keys/
         cp certificates /run/bank/
         sed -n '/^limit_defaults/p' gateway.toml >/run/bank/gateway.toml
+        touch /run/bank/new
         cp genesis /run/bank/genesis.new
         mv /run/bank/genesis.new /run/bank/genesis
       - init
@@ -90,6 +91,23 @@ services:
     depends_on:
       postgres: { condition: service_healthy }
 
+  # Begins the books once. If they are lost later, the gateways refuse to start.
+  books:
+    <<: *gateway
+    entrypoint:
+      - sh
+      - -euc
+      - |
+        [ -e /run/bank/new ] || exit 0
+        ln -sf /run/bank/keys /run/bank/genesis . && cp /run/bank/certificates .
+        PGPASSWORD=$$(cat /run/password/postgres) hundi-gateway init --books
+        rm /run/bank/new
+    volumes:
+      - bank:/run/bank
+      - password:/run/password:ro
+    depends_on:
+      migrate: { condition: service_completed_successfully }
+
   gateway-a: &running
     <<: *gateway
     command: [run]
@@ -103,7 +121,7 @@ services:
     stop_grace_period: 45s
     restart: unless-stopped
     depends_on:
-      migrate: { condition: service_completed_successfully }
+      books: { condition: service_completed_successfully }
 
   gateway-b:
     <<: *running

@@ -4,7 +4,9 @@
 #   kubectl create secret generic hundi-store --from-file=password=PASSWORD_FILE \
 #       --from-literal=url=postgres://hundi@db.bank.example/hundi
 # The password file must not end in a newline. For a private certificate authority, add ca.pem to hundi-bank and
-# ?sslrootcert=/run/private/keys/ca.pem to the URL. See "On Kubernetes" in docs/operating/running.md.
+# ?sslrootcert=/run/private/keys/ca.pem to the URL. A new bank begins its books once, from the same directory:
+#   HUNDI_GATEWAY_STORE=URL PGPASSWORD=PASSWORD hundi-gateway init --books
+# See "On Kubernetes" in docs/operating/running.md.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -32,7 +32,10 @@ pub fn make_from(
 ) -> Result<Keys, HomeError> {
     let mut number = [0; 32];
     number[..2].copy_from_slice(&bank.0.to_le_bytes());
-    home.write_secrets(FILE, &[("bank", number), ("signing", signing), ("sealing", sealing)])?;
+    home.write_device_secrets(
+        FILE,
+        &[("bank", number), ("signing", signing), ("sealing", sealing)],
+    )?;
     home.write_genesis(network)?;
     keys(home)
 }

@@ -15,15 +15,15 @@ pub use preflight::preflight;
 use crate::http::admin::router;
 use crate::http::compat;
 use crate::http::public::{self, PublicListener};
-use crate::jobs::limit_renewal::Renewer;
 use crate::jobs::{self, operations_file, replication};
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, OptionFuture};
 use hundi_gateway_external::external;
 use hundi_gateway_external::interbank;
 use hundi_gateway_external::interbank::Interbank;
+use hundi_gateway_operations::events::feed;
 use hundi_gateway_operations::migrate;
-use hundi_gateway_operations::system::resume;
 use hundi_gateway_operations::system::sandbox::SandboxState;
+use hundi_gateway_operations::system::{offsite, resume};
 use hundi_gateway_runtime::bank::handle::{AskBankError, BankHandle};
 use hundi_gateway_runtime::bank::high_water::HighWater;
 use hundi_gateway_runtime::bank::mesh::Intake;
@@ -36,9 +36,8 @@ use hundi_gateway_runtime::config::deployment::Deployment;
 use hundi_gateway_runtime::keys;
 use hundi_gateway_runtime::keys::certificates::withdraw;
 use hundi_gateway_runtime::recovery::files::BankFiles;
+use hundi_gateway_runtime::recovery::new_books;
 use hundi_gateway_runtime::recovery::operations_file::{OperationsFileState, flush, records};
-use hundi_gateway_runtime::recovery::rebuild::UNPACKED;
-use hundi_gateway_runtime::recovery::restore::{DRY_STAGING, STAGING, remove_folder};
 use hundi_gateway_runtime::telemetry::health::{Monitor, Phase, Queue};
 use hundi_gateway_runtime::telemetry::write_probe;
 use hundi_gateway_service::Service;
@@ -70,7 +69,6 @@ use storage::{
 use tokio::net::TcpListener;
 use tokio::sync::{Mutex, Notify, mpsc, watch};
 use tokio::task::{JoinError, JoinHandle, JoinSet};
-use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 
 /// Divisor of the shutdown timeout that gives the time allowed for in-flight HTTP requests.
@@ -92,7 +90,6 @@ pub struct Application {
     intake: (Intake, Listener),
     tasks: CoreTasks,
     tick: Duration,
-    epoch: Duration,
     drain: Duration,
     /// Serves health checks and metrics until dropped, so it is dropped last in shutdown.
     monitoring: JoinSet<std::io::Result<()>>,
@@ -132,7 +129,7 @@ pub async fn build_with_clock(config: Config, clock: Clock) -> Result<Applicatio
 
 async fn initialise(config: Config, clock: Clock) -> Result<Application, BuildError> {
     let deployment = Arc::new(Deployment::new(&config));
-    let clock = clock.guarded();
+    let (clock, blocker) = (clock.guarded(), preflight::blocker(&config));
     let Config {
         home, access, store, listen, api, monitoring, mdns, reach, peers, bluetooth, ..
     } = config;
@@ -147,12 +144,8 @@ async fn initialise(config: Config, clock: Clock) -> Result<Application, BuildEr
     let network = home.network()?;
     let loaded = keys::load_with(&home, &access)?;
     let number = loaded.number;
-    if [UNPACKED, STAGING].iter().any(|folder| home.dir().join(folder).exists()) {
-        return Err(BuildError::CutOff);
-    }
-    if let Err(error) = remove_folder(&home.dir().join(DRY_STAGING)) {
-        tracing::warn!(%error, "cannot remove the copy that `restore --dry-run` left");
-    }
+    blocker?;
+    preflight::remove_leftovers(&home);
     // Acquire ports and locks first, so that a conflict with another process aborts startup before
     // any payment is processed.
     let http = TcpListener::bind(api).await;
@@ -215,7 +208,6 @@ async fn initialise(config: Config, clock: Clock) -> Result<Application, BuildEr
         operations,
         high_water,
     } = opened;
-    let is_new = loaded_bank.0.events() == 0;
     if let Err(error) = daemon.transport().set_peers(peers.iter().copied().collect()).await {
         tracing::error!(%error, "cannot set the configured mesh peers");
     }
@@ -339,14 +331,11 @@ async fn initialise(config: Config, clock: Clock) -> Result<Application, BuildEr
     {
         tracing::warn!(?problem, "cannot load the members' certificates; will retry");
     }
-    let epoch = Duration::from_secs(u64::from(network.definition().epoch_seconds));
     let people = people.map(|(listener, url, page)| {
         (listener, Arc::new(PublicListener::new(Arc::clone(&shared), network.clone(), url, page)))
     });
-    if is_new {
-        tracing::warn!(
-            "the journal is empty: if this bank already had customers, stop the gateway now and read docs/operating/recovery.md"
-        );
+    if shared.monitor.events() > 0 {
+        new_books::mark_begun(&home)?;
     }
     if let Err(problem) = external::rates::open_accounts(&shared).await {
         tracing::warn!(?problem, "the exchange accounts are not open yet");
@@ -367,7 +356,6 @@ async fn initialise(config: Config, clock: Clock) -> Result<Application, BuildEr
         intake: (intake, listener),
         tasks: CoreTasks { bank: bank_task, publisher, node },
         tick,
-        epoch,
         drain,
         monitoring,
         operations,
@@ -484,9 +472,7 @@ impl Application {
     async fn serve_until(self, shutdown: BoxFuture<'static, ()>) -> Result<(), RunError> {
         let Self { home, http, public_listener: people, shared, intake, tasks: mut parts, .. } =
             self;
-        let Self { tick, epoch, drain, monitoring, operations, compat_listeners: earlier, .. } =
-            self;
-        let bank = shared.bank.clone();
+        let Self { tick, drain, monitoring, operations, compat_listeners: earlier, .. } = self;
         let (stop, stopping) = watch::channel(false);
         let graceful = wait_for(stopping);
         let routes = router(Arc::clone(&shared));
@@ -508,27 +494,25 @@ impl Application {
         if let Some((listener, routes)) = people {
             pages.spawn(serve(listener, routes, pending()));
         }
-        let renewer = Renewer { app: Arc::clone(&shared), interval: tick };
-        let mut intakes = JoinSet::new();
-        intakes.spawn(renewer.run());
         hundi_gateway_operations::system::status::have_keys_changed(&shared);
-        jobs::spawn_all(&mut intakes, &shared);
-        intakes.spawn(public::purge_group_board(Arc::clone(&shared)));
-        intakes.spawn(jobs::peers::run(shared.daemon.clone(), self.peers));
-        if let Some(high_water) = &self.high_water {
-            intakes.spawn(replication::run(Arc::clone(&shared), Arc::clone(high_water)));
-        }
+        let mut all = jobs::all(&shared, tick);
+        all.extend(jobs::peers::job(self.peers.0, self.peers.1));
+        all.extend(self.high_water.clone().into_iter().flat_map(replication::jobs));
+        all.push(public::purge_group_board());
+        // A panic in any of these tasks stops the gateway.
+        let mut tasks = JoinSet::from_iter(all.into_iter().map(|it| it.run(Arc::clone(&shared))));
+        tasks.spawn(intake.0.run(intake.1));
         let stopped = Arc::new(Notify::new());
-        let operations = operations.map(|file_state| {
+        let mut operations = operations.map(|file_state| {
             let (shared, stopped) = (Arc::clone(&shared), Arc::clone(&stopped));
             tokio::spawn(operations_file::run(shared, file_state, stopped))
         });
-        intakes.spawn(intake.0.run(intake.1));
-        intakes.spawn(repeat(bank.clone(), Input::Tick, tick));
-        intakes.spawn(repeat(bank, Input::Bulletin, epoch));
         let mut ended = ExitedTasks::default();
         let outcome = tokio::select! {
             () = shutdown => Ok(()),
+            panic = first_panic(&mut tasks) => Err(panic.into()),
+            Err(panic) = &mut parts.publisher => Err(panic.into()),
+            Some(Err(panic)) = OptionFuture::from(operations.as_mut()) => Err(panic.into()),
             of = &mut parts.bank => {
                 ended.bank = true;
                 shared.monitor.store_failed();
@@ -546,11 +530,12 @@ impl Application {
         tracing::info!("stopping: draining in-flight work");
         shared.monitor.set_phase(Phase::Draining);
         shared.admission.in_flight.close();
-        drop(intakes);
+        drop(tasks);
+        feed::live::stop(&shared);
         let server = Server { task: server, stop };
         let drained = tokio::time::timeout(drain, shut_down(&shared, server, parts, ended, drain));
         let drained = drained.await.unwrap_or(Err(RunError::Unfinished(drain)));
-        if let Some(mut last) = operations {
+        if let Some(mut last) = operations.filter(|it| !it.is_finished()) {
             stopped.notify_one();
             // Bound the wait for the last write to the recovery log, whose disk may hang. The next
             // start appends any operations that the log missed.
@@ -558,12 +543,13 @@ impl Application {
                 last.abort();
             }
         }
-        if let Some(high_water) = self.high_water {
-            drop(
-                tokio::time::timeout(drain / SHUTDOWN_STEP_DIVISOR, replication::save(high_water))
-                    .await,
-            );
-        }
+        let copies = async {
+            if let Some(high_water) = self.high_water {
+                drop(replication::save(high_water).await);
+            }
+            offsite::flush(&shared).await;
+        };
+        _ = tokio::time::timeout(drain / SHUTDOWN_STEP_DIVISOR, copies).await;
         home.withdraw_api();
         drop((monitoring, pages));
         outcome.and(drained)
@@ -610,7 +596,9 @@ async fn shut_down(
     if !ended.bank {
         outcome = bank_result(parts.bank.await);
     }
-    if tokio::time::timeout(step_timeout, parts.publisher).await.is_err() {
+    if !parts.publisher.is_finished()
+        && tokio::time::timeout(step_timeout, parts.publisher).await.is_err()
+    {
         tracing::warn!("remaining records will be published at the next start");
     }
     shared.daemon.stop().await;
@@ -633,18 +621,12 @@ async fn wait_for(mut stopping: watch::Receiver<bool>) {
     drop(stopping.wait_for(|stop| *stop).await);
 }
 
-/// Sends the command `input` to the ledger periodically, until shutdown.
-async fn repeat(bank: BankHandle, input: Input, every: Duration) {
-    let mut timer = tokio::time::interval(every);
-    timer.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    // Skip the immediate first tick: startup has already sent this input.
-    timer.tick().await;
+async fn first_panic(tasks: &mut JoinSet<()>) -> JoinError {
     loop {
-        timer.tick().await;
-        match bank.handle(vec![input.clone()]).await {
-            Err(AskBankError::Stopping) => return,
-            Err(error) => tracing::debug!(%error, "periodic bank task failed"),
-            Ok(_) => {}
+        match tasks.join_next().await {
+            Some(Ok(())) => {}
+            Some(Err(panic)) => return panic,
+            None => return pending().await,
         }
     }
 }

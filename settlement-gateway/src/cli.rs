@@ -315,7 +315,7 @@ enum Command {
     ///
     /// Works on a running or stopped bank. Names the fix for each finding, and exits with status 1 if
     /// there is one.
-    Doctor(run::SettingsArgs),
+    Doctor(doctor::DoctorArgs),
     /// Show the trial balance for each currency.
     Books {
         /// Show balances as at this time: 2026-12-18 or 2026-12-18T12:30:00Z

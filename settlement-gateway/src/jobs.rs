@@ -18,43 +18,60 @@ use hundi_gateway_external::{external, interbank};
 use hundi_gateway_operations::{events, reports, system};
 use hundi_gateway_payments::payments::sweeps;
 use hundi_gateway_payments::risk;
+use hundi_gateway_service::jobs::Job;
 use hundi_gateway_service::safety::{erasure, projection};
 use hundi_gateway_service::{Service, posting};
-use std::sync::Arc;
+use hundi_journal::input::Input;
 use std::time::Duration;
-use tokio::task::JoinSet;
 
 /// Pause after a batch of renewals or mail, in which a busy gateway's next batch grows.
 const BATCH_PAUSE: Duration = Duration::from_millis(10);
 
-/// Starts the background jobs of all domains that need nothing but the service.
-pub(crate) fn spawn_all(jobs: &mut JoinSet<()>, app: &Arc<Service>) {
-    jobs.spawn(write_probe::run(Arc::clone(app)));
-    jobs.spawn(projection::run(Arc::clone(app)));
-    jobs.spawn(erasure::run_purges(Arc::clone(app)));
-    jobs.spawn(system::archive::run(Arc::clone(app)));
-    jobs.spawn(system::expiring_keys::run(Arc::clone(app)));
-    jobs.spawn(key_rotation::run(Arc::clone(app)));
-    jobs.spawn(mail::run(Arc::clone(app)));
-    jobs.spawn(mesh_access::run(Arc::clone(app)));
-    jobs.spawn(offline_policies::run(Arc::clone(app)));
-    jobs.spawn(system::restores::run(Arc::clone(app)));
-    jobs.spawn(expiry::run(Arc::clone(app)));
-    jobs.spawn(sweeps::run(Arc::clone(app)));
-    jobs.spawn(posting::holds::run(Arc::clone(app)));
-    jobs.spawn(orders::expiry::run(Arc::clone(app)));
-    jobs.spawn(orders::offline::watch::run(Arc::clone(app)));
-    jobs.spawn(external::run(Arc::clone(app)));
-    jobs.spawn(reports::general_ledger::posting::run(Arc::clone(app)));
-    jobs.spawn(interbank::job::run(Arc::clone(app)));
-    jobs.spawn(risk::auto_limits::run(Arc::clone(app)));
-    jobs.spawn(risk::monitoring::run(Arc::clone(app)));
-    jobs.spawn(system::crashes::run(Arc::clone(app)));
-    jobs.spawn(events::feed::live::run(Arc::clone(app)));
-    jobs.spawn(webhook_delivery::run(Arc::clone(app)));
-    jobs.spawn(events::family::digest::run(Arc::clone(app)));
-    jobs.spawn(web_push::run(Arc::clone(app)));
-    jobs.spawn(system::backups::run(Arc::clone(app)));
-    jobs.spawn(system::doctor::run(Arc::clone(app)));
-    jobs.spawn(interbank::membership::run(Arc::clone(app)));
+/// Returns the jobs of all domains. `tick` is the interval between checks of deadlines.
+pub(crate) fn all(app: &Service, tick: Duration) -> Vec<Job> {
+    let epoch = Duration::from_secs(app.genesis.definition().epoch_seconds.into());
+    let mut all = vec![
+        repeat("deadlines", tick, Input::Tick),
+        repeat("bulletin", epoch, Input::Bulletin),
+        limit_renewal::job(tick),
+        projection::job(),
+        erasure::job(),
+        system::archive::job(),
+        system::expiring_keys::job(),
+        key_rotation::job(),
+        offline_policies::job(),
+        system::restores::job(),
+        expiry::job(),
+        sweeps::job(),
+        posting::holds::job(),
+        orders::expiry::job(),
+        orders::offline::watch::job(),
+        reports::general_ledger::posting::job(),
+        risk::auto_limits::job(),
+        risk::monitoring::job(),
+        system::crashes::job(),
+        events::feed::live::job(),
+        webhook_delivery::job(),
+        events::family::digest::job(),
+        web_push::job(),
+        system::backups::job(),
+        system::doctor::job(),
+        interbank::membership::job(),
+    ];
+    all.extend(write_probe::jobs().into_iter().chain(mail::jobs()).chain(mesh_access::jobs()));
+    all.extend(external::jobs().into_iter().chain(interbank::job::jobs(app)));
+    all.extend(system::offsite::jobs(app));
+    all
+}
+
+/// Sends `input` to the ledger periodically. The start has sent it once.
+fn repeat(name: &str, every: Duration, input: Input) -> Job {
+    Job::with_state(
+        name,
+        every,
+        move |_| input.clone(),
+        |app, input| Box::pin(async { Ok(app.bank.handle(vec![input.clone()]).await.map(drop)?) }),
+    )
+    .delayed()
+    .essential()
 }

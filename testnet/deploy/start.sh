@@ -60,9 +60,9 @@ check_proxy() {
         eventually says ' 101' upgrades https://desk.example.org:8443/v1/events/socket
 }
 
-# The machine: three disks, two host names, an outside address and a token.
+# The machine: four disks, two host names, an outside address and a token.
 cp /etc/ssl/openssl.cnf .
-for disk in /var/lib /var/log /run /etc/caddy /etc/ssl /mnt /mnt/second /mnt/keys; do
+for disk in /var/lib /var/log /run /etc/caddy /etc/ssl /mnt /mnt/second /mnt/keys /mnt/far; do
     mkdir -p $disk && mount -t tmpfs disk $disk
 done
 mkdir -p tokens /var/{lib,log}/nginx /etc/ssl/bank && cp openssl.cnf /etc/ssl
@@ -119,3 +119,11 @@ hundi-bank restore /mnt/keys/mirror.sqlite
 systemctl enable --now hundi-gateway
 [ "$(hundi-bank --json status | jq -c '[.sealing_key, .settled]')" = "$before" ]
 eventually hundi-bank doctor
+
+# The building is lost, and only the HSM, the removable drive and the off-site copy are left.
+kill "$gateway" && wait "$gateway"
+cp -a $STATE_DIRECTORY/pin . && rm -r "${STATE_DIRECTORY:?}"/* /mnt/second/hundi && cp -a pin $STATE_DIRECTORY
+lost=$(hundi-bank --json restore /mnt/far/hundi --identity /mnt/keys/hundi/backup-key.txt | jq -er .lost) || [ -n "$lost" ]
+eval "exec $(sed -n 's,^ExecStart=/usr/local/bin/,,p' "$docs/deploy/hundi-gateway.service")" >gateway.log 2>&1 &
+eventually hundi-bank resume --lost "$lost"
+[ "$(hundi-bank --json status | jq -c '[.sealing_key, .settled]')" = "$before" ]

@@ -23,6 +23,9 @@ const PINNED_TOKEN: &str = "api.token.pinned";
 /// The file of a device's enrolment and settings for its bank.
 const MEMBERSHIP: &str = "bank.json";
 
+/// The file that marks the keys as a cache, which backup tools skip.
+pub const CACHE_TAG: &str = "keys/CACHEDIR.TAG";
+
 /// Error accessing a data directory.
 #[derive(Debug, Error)]
 pub enum HomeError {
@@ -241,13 +244,24 @@ impl Home {
         let dir = self.dir.join("keys");
         if !dir.exists() {
             DirBuilder::new().mode(0o700).create(&dir).map_err(HomeError::io(&dir))?;
-            // `CACHEDIR.TAG` makes backup tools skip the keys. A restored wallet must enrol new
-            // keys, or it could sign conflicting entries (docs/internals/threat-model.md).
-            let mark =
-                b"Signature: 8a477f597d28d172789f06886806bc55\n# hundi keys: not to be backed up\n";
-            write_new(&dir.join("CACHEDIR.TAG"), mark, 0o600)?;
         }
         write_new(&dir.join(name), format_secrets(secrets).as_bytes(), 0o600)
+    }
+
+    /// Like [`Home::write_secrets`], and makes backup tools skip the keys. A restored wallet must
+    /// enrol new keys, or it could sign conflicting entries (docs/internals/threat-model.md).
+    ///
+    /// # Errors
+    /// Fails if the file exists or cannot be written.
+    pub fn write_device_secrets(
+        &self,
+        name: &str,
+        secrets: &[(&str, [u8; 32])],
+    ) -> Result<(), HomeError> {
+        self.write_secrets(name, secrets)?;
+        let tag =
+            b"Signature: 8a477f597d28d172789f06886806bc55\n# hundi keys: not to be backed up\n";
+        self.replace(CACHE_TAG, tag)
     }
 
     /// Appends a secret to an existing key file.

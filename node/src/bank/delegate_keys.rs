@@ -137,7 +137,7 @@ impl DelegateKeys {
         let mut salt = [0; 32];
         getrandom::fill(&mut salt).map_err(anyhow::Error::msg)?;
         let home = Home::create(&dir)?;
-        home.write_secrets("author", &[("salt", salt)])?;
+        home.write_device_secrets("author", &[("salt", salt)])?;
         home.replace("genesis", &self.device.home.network()?.encode())?;
         Ok(home)
     }

@@ -36,6 +36,7 @@ use hundi_gateway_service::command::{
 use hundi_gateway_service::current_customer::AccessLevel::Authenticated;
 use hundi_gateway_service::current_customer::CurrentCustomer;
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::Job;
 
 use hundi_gateway_service::idempotency::IdempotencyScope;
 use hundi_gateway_service::paging::key_before;
@@ -59,7 +60,6 @@ use hundi_gateway_types::dto::integrations::ApiScope::{PayOut, Read};
 use hundi_gateway_types::dto::staff::Role::{Admin, Support};
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::Actor;
-use std::sync::Arc;
 
 pub fn commands() -> Vec<Command<CurrentCustomer>> {
     let mut all = vec![
@@ -115,17 +115,16 @@ pub fn admin_commands() -> Vec<Command> {
     all
 }
 
-/// Runs the background jobs for external payments until shutdown.
-pub async fn run(app: Arc<Service>) {
-    let app = || Arc::clone(&app);
-    tokio::join!(
-        worker::run(app()),
-        accounts::readings::run(app()),
-        rates::run(app()),
-        reconciliation::run(app()),
-        savings::sweeps::run(app()),
-        monitoring::run(app())
-    );
+/// Returns the background jobs for external payments.
+pub fn jobs() -> [Job; 6] {
+    [
+        worker::job(),
+        accounts::readings::job(),
+        rates::job(),
+        reconciliation::job(),
+        savings::sweeps::job(),
+        monitoring::job(),
+    ]
 }
 
 fn readers<By: Caller>() -> Vec<Command<By>> {

@@ -7,6 +7,7 @@ pub mod clock;
 pub mod crashes;
 pub mod doctor;
 pub mod expiring_keys;
+pub mod offsite;
 mod protection;
 pub mod restores;
 pub mod resume;

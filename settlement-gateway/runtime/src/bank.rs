@@ -3,6 +3,7 @@
 
 pub mod archiver;
 pub mod cards;
+pub mod follower;
 pub mod handle;
 pub mod high_water;
 pub mod mark;

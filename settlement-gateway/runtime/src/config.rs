@@ -6,6 +6,7 @@ pub mod compat;
 pub mod deployment;
 pub mod export_columns;
 pub mod limits;
+pub mod offsite;
 pub mod rails;
 pub mod settings;
 pub mod webhooks;
@@ -84,6 +85,8 @@ pub struct Config {
     pub archive_nodes: Option<Vec<hundi_ledger::id::AuthorId>>,
     /// Synchronous copy of the embedded stores, on another disk.
     pub mirror: Option<PathBuf>,
+    /// Whether the operator has chosen to run a production bank without a mirror.
+    pub is_mirror_waived: bool,
     /// Lifts the fixed rate limits and lockouts, which would stop a test suite. Ignored outside
     /// sandbox mode. The quotas in [`ApiClientPolicy`] still apply.
     pub unthrottled: bool,

@@ -22,7 +22,7 @@ use hundi_ledger::id::{BankNumber, PublicKey, SealingKey};
 use hundi_ledger::record::certificate::Certificate;
 use hundi_ledger::seal::{Sealer, SealingSecret};
 use hundi_ledger::sign::{SecretKey, Signer};
-use hundi_node_runtime::home::{Home, HomeError};
+use hundi_node_runtime::home::{CACHE_TAG, Home, HomeError};
 use hundi_service::pasted;
 use hundi_transports::container;
 use serde::{Deserialize, Serialize};
@@ -288,7 +288,18 @@ pub fn rotate_sealing(home: &Home, access: &Access) -> Result<SealingKey, KeysEr
     Keyring::open(home, access)?.generate_sealing(home)
 }
 
+/// Returns the public halves of the signing keys in a demo's key file, if there is one.
+pub(crate) fn held_in_file(home: &Home) -> Result<Vec<PublicKey>, HomeError> {
+    if !home.dir().join("keys").join(BANK_FILE).exists() {
+        return Ok(Vec::new());
+    }
+    let secrets = home.read_secrets(BANK_FILE)?;
+    Ok(secrets.iter().map(|(_, seed)| SecretKey::from_seed(seed).public()).collect())
+}
+
 fn root(home: &Home) -> Result<SecretKey, KeysError> {
+    // Release 0.2.0 marked a bank's keys as a cache, so that copies of them came out empty.
+    drop(std::fs::remove_file(home.dir().join(CACHE_TAG)));
     Ok(SecretKey::from_seed(&home.read_secret(ROOT_FILE, "signing")?))
 }
 

@@ -4,6 +4,8 @@ pub mod backup;
 pub mod encrypted;
 pub mod files;
 pub mod named_grants;
+pub mod new_books;
+pub mod offsite;
 pub mod operations_file;
 pub mod rebuild;
 pub mod restore;

@@ -2,6 +2,7 @@
 
 pub mod health;
 mod host;
+pub mod jobs;
 pub(crate) mod limits;
 pub mod mail_signals;
 pub(crate) mod mandate_signals;

@@ -20,6 +20,7 @@ pub mod effects;
 pub mod error;
 pub mod idempotency;
 pub mod input;
+pub mod jobs;
 pub mod paging;
 pub mod period;
 pub mod posting;

@@ -41,6 +41,18 @@ pub enum BuildError {
          `hundi-gateway rebuild --from-journal`"
     )]
     Beside(PathBuf),
+    /// The bank has no books, and `init` has not just made this directory.
+    #[error(
+        "the bank's books are missing: run `hundi-gateway restore`, or check the setting `store`. \
+         Only if this bank has never had a customer, begin its books with `hundi-gateway init --books`"
+    )]
+    NoBooks,
+    /// A production bank's books would be on one disk only.
+    #[error(
+        "a production bank needs a second copy of its books: set `mirror` to a file on another disk, \
+         and `operations_file` beside it. Nothing was changed"
+    )]
+    NoMirror,
     /// A restore from a mirror or backup was interrupted.
     #[error(
         "`hundi-gateway restore` or `rebuild --from-backup` is running, or was interrupted: run it again"

@@ -7,9 +7,9 @@ use hundi_gateway_runtime::bank::high_water::{HighWater, load_checked};
 use hundi_gateway_runtime::bank::mark::Mark;
 use hundi_gateway_runtime::bank::publisher::{Cursor, Start};
 use hundi_gateway_runtime::config::limits::{LimitSettings, LimitTable};
-use hundi_gateway_runtime::recovery::named_grants;
 use hundi_gateway_runtime::recovery::operations_file::{OperationsFileState, WriteError};
 use hundi_gateway_runtime::recovery::rebuild::{has_books, placeholder_rows};
+use hundi_gateway_runtime::recovery::{named_grants, new_books};
 use hundi_gateway_storage::db::limit_defaults;
 use hundi_gateway_storage::db::{Database, if_migrated, recoveries, server_time};
 use hundi_gateway_storage::journal::{self, JournalLocation, JournalStore, restore_detection};
@@ -112,7 +112,7 @@ pub(super) async fn open_journal(
     clock: Clock,
 ) -> Result<OpenedStorage, BuildError> {
     let (dir, people, network) = (journal_dir(home), db_file(home), network.clone());
-    let own = home.dir().to_owned();
+    let (own, is_new) = (home.dir().to_owned(), new_books::are_expected(home)?);
     let opened = tokio::task::spawn_blocking(move || {
         let opened = journal::open_mirrored(
             &place,
@@ -130,6 +130,9 @@ pub(super) async fn open_journal(
         clock.check_against(bank, server_time(&*journal, &*register)?);
         if place != JournalLocation::Directory && bank.events() == 0 && has_books(&dir, &network)? {
             return Err(BuildError::Beside(dir));
+        }
+        if bank.events() == 0 && !is_new {
+            return Err(BuildError::NoBooks);
         }
         if migrate::is_blocked(bank, &*journal)? {
             return Err(BuildError::OutdatedGateways);

@@ -147,6 +147,8 @@ pub(super) fn decrypt(
                 && encrypted::has_recipients(file).unwrap_or(false);
             let advice = if has_other_key {
                 ". Name a key of `backup_recipients` with --identity"
+            } else if error.kind() == ErrorKind::InvalidData {
+                ": use another one"
             } else {
                 ""
             };

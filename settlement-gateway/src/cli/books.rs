@@ -349,6 +349,7 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
     shown += &super::mesh::describe(mesh);
     let tasks = client.get::<RestoreTasks>("/v1/restore-tasks");
     shown += &super::restore::describe(protection, tasks.as_ref().ok());
+    shown += &super::restore::describe_jobs(&status.jobs);
     shown += &super::rails::tasks::describe(client);
     let (members, interbank) = super::interbank::status(client);
     shown += &members;

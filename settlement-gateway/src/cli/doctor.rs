@@ -1,12 +1,14 @@
 //! The `doctor` command: asks the running gateway, or checks a stopped bank's files itself.
 
 use super::run::SettingsArgs;
+use anyhow::anyhow;
 use hundi_gateway::app::preflight;
 use hundi_gateway_operations::system::doctor::{CHECKS, DoctorReport, checks};
 use hundi_gateway_runtime::bank::archiver::load;
 use hundi_gateway_runtime::config::deployment::Deployment;
 use hundi_gateway_runtime::config::settings::Settings;
 use hundi_gateway_runtime::keys::{self, certificates};
+use hundi_gateway_runtime::recovery::encrypted::Identities;
 use hundi_gateway_storage::db::server_time;
 use hundi_gateway_storage::journal;
 use hundi_gateway_storage::paths::{db_file, journal_dir};
@@ -15,8 +17,28 @@ use hundi_gateway_types::dto::status::Finding;
 use hundi_node::client::{Client, ClientError};
 use hundi_node::command_line::{EXIT_OK, EXIT_REFUSED, Failure, Report, paragraph};
 use hundi_node::home::Home;
+use std::path::PathBuf;
 
-pub(super) fn execute(home: &Home, args: SettingsArgs) -> Result<Report, Failure> {
+#[derive(Debug, clap::Args)]
+pub(crate) struct DoctorArgs {
+    /// First check that this key file opens the backups and the off-site copy. It is not stored.
+    #[arg(long, value_name = "FILE")]
+    identity: Option<PathBuf>,
+    #[command(flatten)]
+    sources: SettingsArgs,
+}
+
+pub(super) fn execute(home: &Home, args: DoctorArgs) -> Result<Report, Failure> {
+    let DoctorArgs { identity, sources: args } = args;
+    if let Some(file) = identity {
+        let recipients = args.clone().load_settings(home, Vec::new())?.0.backups.recipients;
+        if !Identities::read(&file).map_err(Failure::usage)?.prove(home, &recipients)? {
+            let file = file.display();
+            return Err(Failure::refused(anyhow!(
+                "{file} opens no backup: its key is not among `backup_recipients`"
+            )));
+        }
+    }
     let report = match Client::find(home).and_then(|it| it.patient().get("/v1/doctor")) {
         Err(ClientError::Home(_) | ClientError::Unreachable { .. }) => {
             of_stopped(home, &args.load_settings(home, Vec::new())?.0)
@@ -72,6 +94,8 @@ fn of_stopped(home: &Home, settings: &Settings) -> DoctorReport {
         && !journal_dir(home).exists()
         && deployment.mirror.as_ref().is_some_and(|it| it.exists());
     let mut report = DoctorReport::new(findings, of_stores);
+    // Only a running gateway knows how these stand.
+    report.passed.retain(|check| check != "jobs" && check != "offsite");
     let is_unread = |it: &&mut Finding| it.problem.starts_with("the books cannot be read");
     if is_disk_lost && let Some(finding) = report.findings.iter_mut().find(is_unread) {
         "run `hundi-gateway restore`: the mirror has them".clone_into(&mut finding.fix);

@@ -246,7 +246,7 @@ const DATABASE_ONLY: [&str; 9] = [
     "requests for money",
     "invitations",
     "standing rules",
-    "risk rules, disputes and flags",
+    "scoring models, disputes and flags",
     "the audit log and pending approvals",
 ];
 /// Maximum number of accounts to print whose customer name could not be recovered. `--json` lists

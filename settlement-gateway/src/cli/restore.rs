@@ -1,17 +1,21 @@
 //! The `restore` command, and the disaster recovery section of the `status` output.
 
+mod offsite;
+
 use super::run::SettingsArgs;
 use anyhow::anyhow;
 use clap::Args;
 use hundi_gateway::app::preflight;
 use hundi_gateway_operations::dto::restores::RestoreTasks;
 use hundi_gateway_runtime::recovery::rebuild::Run;
-use hundi_gateway_runtime::recovery::restore::restore_copy;
+use hundi_gateway_runtime::recovery::restore::{Origin, restore_copy};
 use hundi_gateway_runtime::recovery::{encrypted, files};
 use hundi_gateway_runtime::telemetry::stalls;
 use hundi_gateway_types::base::clock::Clock;
 use hundi_gateway_types::base::format::show_moment;
 use hundi_gateway_types::dto::restores::Protection;
+use hundi_gateway_types::dto::status::JobStatus;
+use hundi_ledger::id::NetworkId;
 use hundi_node::command_line::{EXIT_OK, EXIT_REFUSED, Failure, Report, paragraph};
 use hundi_node::home::{Home, HomeError};
 use serde_json::json;
@@ -23,8 +27,19 @@ const TASKS_SHOWN_MAX: usize = 5;
 /// Arguments of `restore`.
 #[derive(Debug, Args)]
 pub(crate) struct RestoreArgs {
-    /// The mirror, or a copy of it [default: the setting `mirror`]. Omit it with PostgreSQL.
+    /// The mirror, a copy of it, or the address of the off-site copy [default: the setting
+    /// `mirror`]. Omit it with PostgreSQL.
+    #[arg(value_name = "FILE|ADDRESS")]
     file: Option<PathBuf>,
+    /// The key file that opens the off-site copy: one of `backup_recipients`.
+    #[arg(long, value_name = "FILE", requires = "file")]
+    identity: Option<PathBuf>,
+    /// The ID of the bank's network, if neither the key file nor the directory names it.
+    #[arg(long, value_name = "ID", requires = "identity")]
+    network: Option<NetworkId>,
+    /// The bank's number, if several banks of the network share the address.
+    #[arg(long, value_name = "N", requires = "identity")]
+    bank: Option<u16>,
     /// Audit what would be restored, and change nothing. The gateway can keep running.
     #[arg(long)]
     dry_run: bool,
@@ -66,18 +81,26 @@ pub(super) fn execute(dir: &Path, args: RestoreArgs) -> Result<Report, Failure> 
     if args.file.as_deref().is_some_and(encrypted::is_encrypted) {
         return Err(Failure::usage(anyhow!("this is a backup: use `rebuild --from-backup FILE`")));
     }
-    let home = &open_or_unpack(dir, args.file.as_deref(), args.dry_run)?;
+    let download = offsite::download(dir, &args)?;
+    let (file, origin) = match &download {
+        Some(it) => (Some(it.file()), it.origin()),
+        None => (args.file.clone(), Origin::Disk { accepts_outdated: args.accept_outdated }),
+    };
+    let home = &open_or_unpack(dir, file.as_deref(), args.dry_run)?;
     let (settings, _) = args.sources.load_settings(home, Vec::new())?;
     let run = if args.dry_run { Run::Dry } else { Run::Real };
     let restored = super::books::with_progress_notice("restore", || {
-        restore_copy(
-            home,
-            &settings,
-            (args.file.as_deref(), args.accept_outdated),
-            (run, &Clock::system()),
-        )
+        restore_copy(home, &settings, (file.as_deref(), origin), (run, &Clock::system()))
     });
-    let restored = restored.map_err(super::rebuild::failure)?;
+    let mut restored = restored.map_err(super::rebuild::failure)?;
+    let deployment = super::doctor::deployment(home, &settings);
+    if let Some(download) = &download {
+        restored.mirror.clone_from(&args.file);
+        if run == Run::Real {
+            restored.warnings.extend(download.finish(home, &deployment)?);
+        }
+    }
+    let fetched = download.as_ref().map(|it| &it.fetched);
     let source = restored.mirror.as_ref().map_or("PostgreSQL".into(), |it| it.to_string_lossy());
     let mut shown = format!(
         "source       {source}\nevents       {}\nlast event   {}\njournal hash {}\n",
@@ -86,6 +109,9 @@ pub(super) fn execute(dir: &Path, args: RestoreArgs) -> Result<Report, Failure> 
         restored.head
     );
     let mut add = |label, text: &str| shown += &paragraph(label, text);
+    let until = show_moment(fetched.map_or(0, |it| it.until).max(restored.last_event_at));
+    fetched.inspect(|_| add("copied until ", &until));
+    fetched.iter().flat_map(|it| &it.damage).for_each(|it| add("DAMAGED      ", it));
     add("audit        ", if restored.findings.is_empty() { "passed" } else { "FAILED" });
     restored.findings.iter().for_each(|finding| add("FOUND        ", finding));
     if restored.is_clock_doubted {
@@ -98,22 +124,29 @@ pub(super) fn execute(dir: &Path, args: RestoreArgs) -> Result<Report, Failure> 
         add("set aside    ", &format!("the previous books are in {}. {advice}", folder.display()));
     }
     let mut blockers = preflight(home, &settings);
-    for folder in super::doctor::deployment(home, &settings).folders() {
+    for folder in deployment.folders() {
         blockers.extend(stalls::probe(folder).err().map(|_| {
             format!("{} is missing or not writable: mount its disk and create it", folder.display())
         }));
     }
-    let is_complete = restored.stopped.is_none() && blockers.is_empty();
+    let is_cut_short = fetched.is_some_and(|it| it.is_cut_short);
+    let works = restored.stopped.is_none() && blockers.is_empty() && !is_cut_short;
     restored.warnings.iter().for_each(|it| add("WARNING      ", it));
     restored.unchecked.iter().for_each(|it| add("not checked  ", it));
     blockers.iter().for_each(|it| add("CANNOT START ", it));
     match (&restored.stopped, run) {
         (Some(why), _) => add("STOPPED      ", why),
-        (None, _) if !is_complete => {
+        (None, _) if !blockers.is_empty() => {
             add("", "The books are whole. Correct the above, then start the gateway.")
         }
-        (None, _) if restored.mirror.as_deref() != settings.mirror() => {
-            add("", "This copy is complete up to its last event. It lacks any later changes.");
+        (None, _) if !restored.is_confirmed => {
+            let next = if run == Run::Real { " Start the gateway." } else { "" };
+            add(
+                "",
+                &format!(
+                    "This copy has every change up to {until}, and may lack later ones.{next}"
+                ),
+            );
         }
         (None, Run::Real) => add("", "The restore is complete. Start the gateway."),
         (None, Run::Dry) => add("", "A restore would be complete."),
@@ -122,7 +155,11 @@ pub(super) fn execute(dir: &Path, args: RestoreArgs) -> Result<Report, Failure> 
         add("DRY RUN      ", "nothing was changed");
     }
     let json = json!({
-        "complete": is_complete,
+        "complete": works && restored.is_confirmed,
+        "lost": restored.loss_code,
+        "copied_until": fetched.map(|it| it.until),
+        "increments": fetched.map(|it| it.increments),
+        "damaged": fetched.map_or(&[][..], |it| &it.damage),
         "cannot_start": blockers,
         "warnings": restored.warnings,
         "unchecked": restored.unchecked,
@@ -137,7 +174,7 @@ pub(super) fn execute(dir: &Path, args: RestoreArgs) -> Result<Report, Failure> 
         "set_aside": restored.set_aside,
         "dry_run": args.dry_run,
     });
-    let exit = if is_complete { EXIT_OK } else { EXIT_REFUSED };
+    let exit = if works { EXIT_OK } else { EXIT_REFUSED };
     Ok(Report { exit, ..Report::new(shown, json) })
 }
 
@@ -155,6 +192,11 @@ pub(super) fn describe(protection: &Protection, tasks: Option<&RestoreTasks>) ->
         ),
         (None, None) => String::new(),
     };
+    if let Some(address) = &protection.offsite {
+        let until = protection.offsite_until.map(|at| format!("up to {}", show_moment(at)));
+        let until = until.as_deref().unwrap_or("no tested copy yet");
+        shown += &paragraph("off-site  ", &format!("{address}, {until}"));
+    }
     shown.extend(protection.warnings.iter().map(|warning| paragraph("WARNING   ", warning)));
     let Some(RestoreTasks { tasks, total, .. }) = tasks else { return shown };
     for task in tasks.iter().take(TASKS_SHOWN_MAX) {
@@ -166,4 +208,14 @@ pub(super) fn describe(protection: &Protection, tasks: Option<&RestoreTasks>) ->
         shown += &paragraph("          ", &summary);
     }
     shown
+}
+
+/// Formats the `status` lines about background jobs. `--json` has each job's last success.
+pub(super) fn describe_jobs(jobs: &[JobStatus]) -> String {
+    let failing = Vec::from_iter(jobs.iter().filter_map(|job| {
+        let last = job.last_success.map_or("none since the start".to_owned(), show_moment);
+        let text = format!("{}: {} (last success: {last})", job.name, job.error.as_ref()?);
+        Some(paragraph("FAILING   ", &text))
+    }));
+    format!("jobs      {} of {} work\n{}", jobs.len() - failing.len(), jobs.len(), failing.concat())
 }

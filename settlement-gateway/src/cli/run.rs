@@ -69,6 +69,9 @@ pub(crate) struct RunArgs {
     /// Export traces to this OTLP/HTTP collector (http://IP:PORT).
     #[arg(long, value_name = "URL")]
     traces: Option<String>,
+    /// Check the settings and the files that they name, and exit. A gateway may be running.
+    #[arg(long)]
+    check: bool,
     /// Run this far ahead of the system clock, and allow `advance-clock`, as a bank of
     /// `hundi-testnet up`. Only for a demo bank.
     #[arg(long, value_name = "SECONDS", hide = true)]
@@ -91,6 +94,12 @@ pub(crate) struct SettingsArgs {
 }
 
 impl SettingsArgs {
+    /// The arguments of a command without these flags, which still follows the environment.
+    pub(super) fn from_environment() -> Self {
+        let config = std::env::var_os("HUNDI_GATEWAY_CONFIG").map(PathBuf::from);
+        Self { config, store: None, pin_file: None }
+    }
+
     /// Merges settings from files, the environment and flags. Also returns the names of
     /// unrecognised environment variables.
     pub(super) fn load_settings(
@@ -146,11 +155,17 @@ impl RunArgs {
 }
 
 pub(super) fn run(home: Home, args: RunArgs) -> Result<Report, Failure> {
-    let test_clock = args.test_clock;
+    let RunArgs { test_clock, check, .. } = args;
     let (sources, typed) = args.into_raw_settings();
     let config_file = sources.config.clone();
     let (settings, unknown) = sources.load_settings(&home, typed)?;
     settings.check_listeners().map_err(Failure::usage)?;
+    if check {
+        return match &*app::preflight(&home, &settings) {
+            [] => Ok(Report::new("the settings are valid\n", json!({ "valid": true }))),
+            problems => Err(Failure::usage(anyhow!(problems.join("\n")))),
+        };
+    }
     let clock = choose_clock(&settings, test_clock)?;
     let traces = Traces::start(&settings, &home).map_err(Failure::usage)?;
     for name in unknown {
@@ -248,6 +263,8 @@ pub(super) fn build_failure(error: BuildError) -> Failure {
         BuildError::Home(_)
         | BuildError::Beside(_)
         | BuildError::CutOff
+        | BuildError::NoBooks
+        | BuildError::NoMirror
         | BuildError::Keys(_)
         | BuildError::Limits(_)
         | BuildError::OlderCertificates

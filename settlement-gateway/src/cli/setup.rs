@@ -3,10 +3,14 @@
 pub(super) mod production;
 mod spares;
 
+use super::run::SettingsArgs;
 use anyhow::anyhow;
 use clap::Args;
 use hundi_gateway_runtime::keys::hsm::TokenLocation;
 use hundi_gateway_runtime::keys::{self, HSM_FILE, InitError, KeyLocations, Membership, PeerBank};
+use hundi_gateway_runtime::recovery::new_books;
+use hundi_gateway_storage::journal::JournalLocation;
+use hundi_gateway_storage::journal::postgres::Postgres;
 use hundi_ledger::id::{BankNumber, PublicKey};
 use hundi_node::command_line::{EXIT_USAGE, Failure, Report, paragraph};
 use hundi_node::home::{Home, HomeError};
@@ -19,13 +23,13 @@ use std::path::{Path, PathBuf};
 #[derive(Debug, Args)]
 pub(crate) struct InitArgs {
     /// Name of the payment network to create.
-    #[arg(long, value_name = "NAME", required_unless_present = "genesis")]
+    #[arg(long, value_name = "NAME", required_unless_present_any = ["genesis", "books"])]
     network: Option<String>,
     /// This bank's number in the network.
-    #[arg(long, value_name = "N")]
-    bank: u16,
+    #[arg(long, value_name = "N", required_unless_present = "books")]
+    bank: Option<u16>,
     /// This bank's name.
-    #[arg(long, value_name = "NAME", required_unless_present = "genesis")]
+    #[arg(long, value_name = "NAME", required_unless_present_any = ["genesis", "books"])]
     name: Option<String>,
     /// Another bank in the network: its number, root public key (from `root`) and name.
     #[arg(long, value_name = "N:ROOT:NAME", value_parser = parse_peer)]
@@ -53,9 +57,16 @@ pub(crate) struct InitArgs {
     /// Keep a synchronous copy of the books in this file, in a folder of its own on another disk.
     #[arg(long, value_name = "FILE")]
     mirror: Option<PathBuf>,
+    /// Begin the books of a new bank whose files were copied here from the directory of its `init`.
+    /// Run it once by hand, never at every start: it would hide the loss of the books.
+    #[arg(long, conflicts_with_all = ["network", "bank", "name", "genesis", "pkcs11", "root", "mirror"])]
+    books: bool,
 }
 
 pub(super) fn init(dir: &Path, args: InitArgs) -> Result<Report, Failure> {
+    let Some(number) = args.bank.map(BankNumber).filter(|_| !args.books) else {
+        return begin_books(&Home::open(dir)?, args.pin_file);
+    };
     let place = args.pkcs11.clone().zip(args.token.clone());
     let place = place.map(|(module, token)| TokenLocation { module, token });
     let places = KeyLocations { hsm: place.zip(args.pin_file.clone()), root: args.root };
@@ -69,7 +80,6 @@ pub(super) fn init(dir: &Path, args: InitArgs) -> Result<Report, Failure> {
         _ => return Err(Failure::usage(anyhow!("give --network and --name, or --genesis"))),
     };
     let home = create(dir)?;
-    let number = BankNumber(args.bank);
     let mut reserved = None;
     if let Membership::New { bank, peers, .. } = &mut membership {
         let taken = Vec::from_iter(peers.iter().map(|it| it.number).chain([number]));
@@ -105,12 +115,12 @@ pub(super) fn init(dir: &Path, args: InitArgs) -> Result<Report, Failure> {
     write_settings(&home, mirror.as_deref())?;
     let advice = match &mirror {
         Some(mirror) => format!(
-            "The books are mirrored to {mirror}. A restore also needs genesis, certificates, \
-             gateway.toml and the keys: keep copies on another machine."
+            "The books are mirrored to {mirror}. Set `operations_file` too, by which a restore tells \
+             that the mirror is current. Keep a copy of the keys on another machine."
         ),
         None => format!(
-            "Before the first customer, add mirror = \"/OTHER/DISK/mirror.sqlite\" to {}. Without a \
-             mirror or PostgreSQL, a lost disk loses changes since the last backup.",
+            "Add mirror = \"/OTHER/DISK/mirror.sqlite\" to {}. Without a mirror or PostgreSQL, only a \
+             demo starts, and a lost disk loses changes since the last backup.",
             settings.display()
         ),
     };
@@ -131,6 +141,17 @@ pub(super) fn init(dir: &Path, args: InitArgs) -> Result<Report, Failure> {
         json[field] = requested.as_ref().map_or(Value::Null, |it| it.json[field].clone());
     }
     Ok(Report::new(shown, json))
+}
+
+fn begin_books(home: &Home, pin_file: Option<PathBuf>) -> Result<Report, Failure> {
+    let (mut settings, _) = SettingsArgs::from_environment().load_settings(home, Vec::new())?;
+    settings.access.pin_file = pin_file.or(settings.access.pin_file);
+    if let JournalLocation::Database { address, options } = settings.store() {
+        Postgres::migrate(&address, options, home.network()?.id()).map_err(Failure::lacks)?;
+    }
+    let is_begun = new_books::begin(home, &settings).map_err(super::rebuild::failure)?;
+    let shown = if is_begun { "began the bank's books\n" } else { "the bank already has books\n" };
+    Ok(Report::new(shown, json!({ "begun": is_begun })))
 }
 
 /// Adds a new bank's mirror to its settings file, which the operator may have prepared.

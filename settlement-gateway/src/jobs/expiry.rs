@@ -6,6 +6,7 @@ use hundi_gateway_payments::payments::requests;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::idempotency::replay;
+use hundi_gateway_service::jobs::Job;
 use hundi_gateway_service::posting::{holds, lookup};
 use hundi_gateway_storage::db::deadlines::{self, Deadline, Subject};
 use hundi_gateway_storage::db::feed::Notice;
@@ -16,20 +17,22 @@ use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::{Ending, EscrowId};
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-pub(crate) async fn run(app: Arc<Service>) {
-    let mut is_backfilled = false;
-    loop {
-        is_backfilled = is_backfilled || backfill(&app).await.is_ok();
-        tokio::time::sleep(POLL_INTERVAL).await;
-        if let Err(problem) = poll(&app).await {
-            tracing::debug!(?problem, "cannot announce expired objects; will retry");
-        }
-    }
+pub(super) fn job() -> Job {
+    Job::with_state(
+        "expiry_events",
+        POLL_INTERVAL,
+        |_| false,
+        |app, is_backfilled| {
+            Box::pin(async move {
+                *is_backfilled = *is_backfilled || backfill(app).await.is_ok();
+                poll(app).await
+            })
+        },
+    )
 }
 
 /// Queues expiry deadlines for the open holds and payment requests that an earlier release created
@@ -50,12 +53,15 @@ async fn poll(app: &Service) -> Result<(), Problem> {
     // Cap the time at the ledger's deadline clock, which ignores forward jumps of the system clock:
     // an expiry event cannot be retracted.
     let (now, mut after) = (holds::bank_time(app).await?.min(app.clock.now()), None);
+    // One object's failure must not hold back the others.
+    let mut result = Ok(());
     loop {
         let page = app.with_db(move |db| deadlines::due(db, after, now)).await?;
-        let Some(last) = page.last() else { return Ok(()) };
+        let Some(last) = page.last() else { return result };
         after = Some(*last);
         for deadline in page {
-            if let Some(notices) = expire(app, deadline).await? {
+            let expired = expire(app, deadline).await;
+            if let Ok(Some(notices)) = expired.map_err(|problem| result = Err(problem)) {
                 app.with_db(move |db| deadline.finish(db, &notices)).await?;
                 app.monitor.new_events.notify_one();
             }

@@ -4,6 +4,7 @@
 use hundi_gateway_operations::system::resume;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::{Job, Next};
 use hundi_journal::bank::Bank;
 use hundi_journal::output::Outputs;
 use hundi_ledger::id::PublicKey;
@@ -13,28 +14,32 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 const HALT_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Devices per unit of work. Payments run between two.
 const PAGE_DEVICES: usize = 32;
 
-pub(crate) async fn run(app: Arc<Service>) {
-    if is_halted(&app).await {
-        while is_halted(&app).await {
-            tokio::time::sleep(HALT_POLL_INTERVAL).await;
-        }
-        // Another gateway may have resumed the bank.
-        resume::install_certificates(&app).await;
-    }
-    while let Err(problem) = sign_all(&app).await {
-        tracing::warn!(?problem, "cannot sign records under the new keys yet; will retry");
-        tokio::time::sleep(RETRY_INTERVAL).await;
-    }
-}
-
-async fn is_halted(app: &Service) -> bool {
-    app.bank.ask(|bank| bank.fault().is_some()).await.unwrap_or(true)
+/// Its state is whether the bank has been stopped, and so has installed no certificates.
+pub(super) fn job() -> Job {
+    Job::with_state(
+        "key_rotation",
+        HALT_POLL_INTERVAL,
+        |_| false,
+        |app, was_halted| {
+            Box::pin(async move {
+                if app.bank.ask(|bank| bank.fault().is_some()).await? {
+                    *was_halted = true;
+                    return Ok(Next::Idle);
+                }
+                // Another gateway may have resumed the bank.
+                if std::mem::take(was_halted) {
+                    resume::install_certificates(app).await;
+                }
+                sign_all(app).await.map(|()| Next::Done)
+            })
+        },
+    )
+    .long()
 }
 
 async fn sign_all(app: &Service) -> Result<(), Problem> {

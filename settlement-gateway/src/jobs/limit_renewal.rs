@@ -9,11 +9,13 @@ use futures::{StreamExt, TryStreamExt, stream};
 use hundi_gateway_payments::offline::online_floor::{OnlineFloor, online_balance};
 use hundi_gateway_payments::offline::renewal::build_renewal;
 use hundi_gateway_payments::offline::supervised;
-use hundi_gateway_payments::risk::auto_limits;
+use hundi_gateway_payments::risk::auto_limits::{self, load_limits};
 use hundi_gateway_runtime::bank::handle::AskBankError;
 use hundi_gateway_runtime::telemetry::renewal_signals::{
     PendingSignals, RenewalRequest, merge_request,
 };
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::Job;
 use hundi_gateway_service::{Service, blocking};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::bounds::{RENEWAL_BATCH_SIZE, RENEWAL_RECHECKS_MAX};
@@ -53,104 +55,95 @@ enum Prepared {
     Nothing,
 }
 
-/// Background job that issues devices new offline spending allowances (grants), up to their limits.
-#[derive(Debug)]
-pub(crate) struct Renewer {
-    pub(crate) app: Arc<Service>,
-    /// Interval between rechecks of devices whose renewal was deferred, for example for lack of
-    /// funds.
-    pub(crate) interval: Duration,
+/// Issues devices new offline spending allowances (grants), up to their limits. Devices whose
+/// renewal was deferred, for example for lack of funds, are rechecked every `interval`.
+pub(super) fn job(interval: Duration) -> Job {
+    let start = move |app: &Arc<Service>| {
+        let backlog = Backlog { next: Some(Instant::now() + interval), ..Backlog::default() };
+        (Renewer { app: Arc::clone(app), interval }, backlog)
+    };
+    Job::with_state("limit_renewal", BATCH_PAUSE, start, |_, (renewer, backlog)| {
+        Box::pin(renewer.poll(backlog))
+    })
+    .long()
+    .essential()
+}
+
+struct Renewer {
+    app: Arc<Service>,
+    interval: Duration,
+}
+
+#[derive(Default)]
+struct Backlog {
+    /// Devices whose renewal was deferred, of which one batch is rechecked per interval.
+    waiting: BTreeSet<PublicKey>,
+    /// New deferrals, which replace `waiting` once that is empty.
+    later: BTreeSet<PublicKey>,
+    pending_requests: BTreeMap<PublicKey, RenewalRequest>,
+    loaded_all: bool,
+    blocked: Blocked,
+    /// The time of the next recheck. Activity does not move it, so it cannot postpone that.
+    next: Option<Instant>,
 }
 
 impl Renewer {
-    /// Checks devices that may be due a new offline spending allowance, until the gateway shuts
-    /// down.
-    pub(crate) async fn run(self) {
-        // Devices whose renewal was deferred. `waiting` is rechecked one batch per interval;
-        // `later` collects new deferrals and replaces `waiting` once that is empty.
-        let (mut waiting, mut later) = (BTreeSet::new(), BTreeSet::new());
-        let (mut pending_requests, mut loaded_all) = (BTreeMap::new(), false);
-        let mut blocked = Blocked::new();
-        let mut next = Instant::now() + self.interval;
-        loop {
-            let signals = &self.app.monitor.renewals;
-            // Wait for device activity or for `next`, the time of the periodic recheck of deferred
-            // renewals. Activity does not move `next`, so it cannot postpone that recheck.
-            _ = tokio::time::timeout_at(next, signals.wake.notified()).await;
-            let PendingSignals {
-                changed: mut to_check,
-                requests: wishes,
-                connected: mut here,
-                waiters,
-            } = mem::take(&mut *signals.pending.lock().unwrap_or_else(PoisonError::into_inner));
-            wishes.into_iter().for_each(|(author, request)| {
-                merge_request(&mut pending_requests, author, request)
-            });
-            // Some renewals are issued only to devices known to be active (`here`). A new request
-            // for a non-zero offline limit shows that, even if the device is not connected.
-            here.extend(
-                pending_requests.iter().filter(|(_, (is_more, ..))| *is_more).map(|it| *it.0),
-            );
-            to_check.iter().for_each(|author| _ = blocked.remove(author));
-            if Instant::now() >= next {
-                let now = self.app.clock.now();
-                blocked.retain(|_, (_, at)| now.abs_diff(*at) < BLOCKED_SECONDS);
-                if !loaded_all && let Some(mut all) = self.devices_with_limits().await {
-                    // Check every device once after startup: renewals may have become due while the
-                    // gateway was down.
-                    waiting.append(&mut all);
-                    loaded_all = true;
-                }
-                if waiting.is_empty() {
-                    mem::swap(&mut waiting, &mut later);
-                }
-                let rest = waiting.iter().nth(RENEWAL_RECHECKS_MAX).copied();
-                let rest = rest.map(|first| waiting.split_off(&first)).unwrap_or_default();
-                to_check.append(&mut mem::replace(&mut waiting, rest));
-                match self.app.daemon.ask(|engine, _| engine.peers()).await {
-                    Ok(peers) => {
-                        // Late payments come first, and the first session uploads them.
-                        let synced = peers.into_iter().filter(|peer| peer.in_sync.is_some());
-                        let authors = synced.filter_map(|peer| peer.author);
-                        let own = authors.filter(|author| author.bank == self.app.number);
-                        here.extend(own.map(|author| author.key));
-                    }
-                    Err(_) => return,
-                }
-                next = Instant::now() + self.interval;
+    /// Waits for device activity or the next recheck, and renews the limits that are due.
+    async fn poll(&self, backlog: &mut Backlog) -> Result<(), Problem> {
+        let Backlog { waiting, later, pending_requests, loaded_all, blocked, next } = backlog;
+        let (signals, next) = (&self.app.monitor.renewals, next.get_or_insert_with(Instant::now));
+        _ = tokio::time::timeout_at(*next, signals.wake.notified()).await;
+        let PendingSignals {
+            changed: mut to_check,
+            requests: wishes,
+            connected: mut here,
+            waiters,
+        } = mem::take(&mut *signals.pending.lock().unwrap_or_else(PoisonError::into_inner));
+        wishes
+            .into_iter()
+            .for_each(|(author, request)| merge_request(pending_requests, author, request));
+        // Some renewals are issued only to devices known to be active (`here`). A new request
+        // for a non-zero offline limit shows that, even if the device is not connected.
+        here.extend(pending_requests.iter().filter(|(_, (is_more, ..))| *is_more).map(|it| *it.0));
+        to_check.iter().for_each(|author| _ = blocked.remove(author));
+        if Instant::now() >= *next {
+            let now = self.app.clock.now();
+            blocked.retain(|_, (_, at)| now.abs_diff(*at) < BLOCKED_SECONDS);
+            if !*loaded_all && let Ok(all) = load_limits(&self.app, None).await {
+                // Check every device once after startup: renewals may have become due while the
+                // gateway was down.
+                waiting.extend(all.into_iter().map(|(author, _)| author));
+                *loaded_all = true;
             }
-            to_check.extend(pending_requests.keys().chain(&here));
-            let to_check: Vec<PublicKey> = to_check.into_iter().collect();
-            for part in to_check.chunks(RENEWAL_BATCH_SIZE) {
-                let batch = self.check_devices(part, &mut pending_requests, &here, &mut blocked);
-                match self.app.run_batch(batch).await {
-                    Ok(wait) => later.extend(wait),
-                    Err(AskBankError::Stopping) => return,
-                    Err(error) => {
-                        tracing::warn!(%error, "some limit renewals failed and will be retried");
-                        later.extend(part);
-                    }
-                }
+            if waiting.is_empty() {
+                mem::swap(waiting, later);
             }
-            drop(waiters);
-            tokio::time::sleep(BATCH_PAUSE).await;
+            let rest = waiting.iter().nth(RENEWAL_RECHECKS_MAX).copied();
+            let rest = rest.map(|first| waiting.split_off(&first)).unwrap_or_default();
+            to_check.append(&mut mem::replace(waiting, rest));
+            // Late payments come first, and the first session uploads them.
+            let peers = self.app.daemon.ask(|engine, _| engine.peers()).await?;
+            let synced = peers.into_iter().filter(|peer| peer.in_sync.is_some());
+            let authors = synced.filter_map(|peer| peer.author);
+            let own = authors.filter(|author| author.bank == self.app.number);
+            here.extend(own.map(|author| author.key));
+            *next = Instant::now() + self.interval;
         }
-    }
-
-    async fn devices_with_limits(&self) -> Option<BTreeSet<PublicKey>> {
-        let journal = Arc::clone(&self.app.journal);
-        let all = tokio::task::spawn_blocking(move || journal.standings(None)).await;
-        let rows = all.map_err(|error| error.to_string());
-        match rows.and_then(|rows| rows.map_err(|error| error.to_string())) {
-            Ok(rows) => Some(rows.into_iter().map(|(author, _)| author).collect()),
-            Err(error) => {
-                tracing::warn!(
-                    error,
-                    "cannot list offline limits: only devices that connect are renewed for now"
-                );
-                None
+        to_check.extend(pending_requests.keys().chain(&here));
+        let to_check: Vec<PublicKey> = to_check.into_iter().collect();
+        let mut result = Ok(());
+        for part in to_check.chunks(RENEWAL_BATCH_SIZE) {
+            let batch = self.check_devices(part, pending_requests, &here, blocked);
+            match self.app.run_batch(batch).await {
+                Ok(wait) => later.extend(wait),
+                Err(error) => {
+                    later.extend(part);
+                    result = Err(error.into());
+                }
             }
         }
+        drop(waiters);
+        result
     }
 
     /// Stores the offline limits that these devices requested and issues any spending allowances

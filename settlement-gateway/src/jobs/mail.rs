@@ -6,11 +6,12 @@ use hundi_gateway_payments::mail::{announce, answer_all};
 use hundi_gateway_runtime::telemetry::mail_signals::Changes;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::{Job, Next};
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::mail::{self, Envelope};
 use hundi_node::engine::Control;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// The most pages whose notices are sent together.
 const BATCH_PAGES_MAX: usize = 64;
@@ -20,45 +21,43 @@ const NEWS_PAUSE_MIN: Duration = Duration::from_millis(20);
 /// A pause is this many times as long as its round, so a busy bank sends one notice for many payments.
 const NEWS_PAUSE_FACTOR: u32 = 10;
 const NEWS_PAUSE_MAX: Duration = Duration::from_secs(1);
+const IDLE_INTERVAL: Duration = Duration::from_secs(60);
 const RENEWAL_WAIT_MAX: Duration = Duration::from_secs(5);
 const CONCURRENT_NOTICES_MAX: usize = 4;
 
-pub(crate) async fn run(app: Arc<Service>) {
-    let signals = &app.monitor.mail;
-    let answers = async {
-        loop {
-            let batch = signals.take_dispatches(BATCH_PAGES_MAX);
-            if batch.is_empty() {
-                signals.dispatched.notified().await;
-                continue;
-            }
-            // A courier that has its notices may leave, so it gets the new limits first.
-            _ = tokio::time::timeout(RENEWAL_WAIT_MAX, app.monitor.renewals.drained()).await;
-            let decoded = batch.into_iter().filter_map(|(link, bytes)| {
-                Some((link, Envelope::clone(&*mail::decode(&app.network, &bytes).ok()?)))
-            });
-            let (links, pages): (Vec<_>, _) = decoded.unzip();
-            let notices = app.run_batch(answer_all(&app, pages)).await;
-            for (link, notice) in links.into_iter().zip(notices) {
-                if let Some(bytes) = notice {
-                    _ = app.daemon.control(Control::Notice { link: Some(link), bytes }).await;
-                }
-            }
-            tokio::time::sleep(BATCH_PAUSE).await;
-        }
+pub(super) fn jobs() -> [Job; 2] {
+    [
+        Job::new("mail", IDLE_INTERVAL, |app| Box::pin(answer(app)))
+            .resting(0, BATCH_PAUSE..=BATCH_PAUSE)
+            .woken_by(|app| &app.monitor.mail.dispatched),
+        Job::new("news", IDLE_INTERVAL, |app| {
+            Box::pin(send_news(app, app.monitor.mail.take_changes()))
+        })
+        .resting(NEWS_PAUSE_FACTOR, NEWS_PAUSE_MIN..=NEWS_PAUSE_MAX)
+        .woken_by(|app| &app.monitor.mail.changed),
+    ]
+}
+
+async fn answer(app: &Arc<Service>) -> Result<Next, Problem> {
+    let batch = app.monitor.mail.take_dispatches(BATCH_PAGES_MAX);
+    let next = match batch.len() {
+        0 => return Ok(Next::Wait),
+        BATCH_PAGES_MAX => Next::Again,
+        _ => Next::Wait,
     };
-    let news = async {
-        loop {
-            signals.changed.notified().await;
-            let begun = Instant::now();
-            if let Err(problem) = send_news(&app, signals.take_changes()).await {
-                tracing::debug!(?problem, "connected devices get their news within a day");
-            }
-            let pause = begun.elapsed() * NEWS_PAUSE_FACTOR;
-            tokio::time::sleep(pause.clamp(NEWS_PAUSE_MIN, NEWS_PAUSE_MAX)).await;
+    // A courier that has its notices may leave, so it gets the new limits first.
+    _ = tokio::time::timeout(RENEWAL_WAIT_MAX, app.monitor.renewals.drained()).await;
+    let decoded = batch.into_iter().filter_map(|(link, bytes)| {
+        Some((link, Envelope::clone(&*mail::decode(&app.network, &bytes).ok()?)))
+    });
+    let (links, pages): (Vec<_>, _) = decoded.unzip();
+    let notices = app.run_batch(answer_all(app, pages)).await;
+    for (link, notice) in links.into_iter().zip(notices) {
+        if let Some(bytes) = notice {
+            _ = app.daemon.control(Control::Notice { link: Some(link), bytes }).await;
         }
-    };
-    tokio::join!(answers, news);
+    }
+    Ok(next)
 }
 
 async fn send_news(

@@ -6,6 +6,7 @@ use hundi_gateway_operations::system::status;
 use hundi_gateway_payments::mail;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::Job;
 use hundi_gateway_service::safety::erasure;
 use hundi_gateway_storage::db::villages;
 use hundi_node::engine::Control;
@@ -13,7 +14,7 @@ use hundi_node::engine::control::LinkRole;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 const PEER_INTERVAL: Duration = Duration::from_secs(1);
 const STATUS_INTERVAL: Duration = Duration::from_secs(5);
@@ -30,35 +31,22 @@ const BOX_LOOKUP_FACTOR: u32 = 100;
 /// Seconds for which a restore from backup is announced on links. Notices name it for good.
 const RESTORE_ANNOUNCED_S: u64 = 30 * 86_400;
 
-/// Keeps the mesh node's information about peers, erasures and restores current, until shutdown.
-pub(crate) async fn run(app: Arc<Service>) {
-    let peers = async {
-        let mut boxes = KnownBoxes { key_prefixes: BTreeSet::new(), next_lookup: Instant::now() };
-        loop {
-            log_failure(prove_to_gateways(&app).await.and(boxes.admit(&app).await));
-            sleep(PEER_INTERVAL).await;
-        }
-    };
-    let status = async {
-        loop {
-            log_failure(status::mesh(&app).await.map(|mesh| app.monitor.metrics.set_mesh(&mesh)));
-            log_failure(announce_restore(&app).await);
-            sleep(STATUS_INTERVAL).await;
-        }
-    };
-    let erasures = async {
-        loop {
-            log_failure(erasure::refuse_erased_names(&app).await);
-            sleep(ERASURE_INTERVAL).await;
-        }
-    };
-    tokio::join!(peers, status, erasures);
-}
-
-fn log_failure(result: Result<(), Problem>) {
-    if let Err(problem) = result {
-        tracing::debug!(?problem, "cannot update the mesh node; will retry");
-    }
+pub(super) fn jobs() -> [Job; 3] {
+    let start = |_: &_| KnownBoxes { key_prefixes: BTreeSet::new(), next_lookup: Instant::now() };
+    [
+        Job::with_state("mesh_peers", PEER_INTERVAL, start, |app, boxes| {
+            Box::pin(async { prove_to_gateways(app).await.and(boxes.admit(app).await) })
+        }),
+        Job::new("mesh_status", STATUS_INTERVAL, |app| {
+            Box::pin(async {
+                let sampled = status::mesh(app).await.map(|it| app.monitor.metrics.set_mesh(&it));
+                sampled.and(announce_restore(app).await)
+            })
+        }),
+        Job::new("mesh_erasures", ERASURE_INTERVAL, |app| {
+            Box::pin(erasure::refuse_erased_names(app))
+        }),
+    ]
 }
 
 async fn prove_to_gateways(app: &Service) -> Result<(), Problem> {

@@ -4,37 +4,43 @@
 
 use hundi_gateway_payments::offline::supervised::reconcile;
 use hundi_gateway_service::Service;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::Job;
 use hundi_gateway_storage::db::mandates;
-use std::sync::Arc;
-use std::time::Duration;
-use tokio::time::{Instant, sleep, timeout_at};
+use hundi_gateway_types::base::id::MandateId;
+use std::time::{Duration, Instant};
 
 const SWEEP_INTERVAL: Duration = Duration::from_secs(3_600);
 const SWEEP_PAUSE: Duration = Duration::from_millis(10);
-const RETRY_PAUSE: Duration = Duration::from_secs(2);
+const IDLE_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Checks offline payments against spending policies until shutdown.
-pub(crate) async fn run(app: Arc<Service>) {
-    let signals = &app.monitor.renewals.mandates;
-    let (mut sweep, mut next_sweep) = (Vec::new(), Instant::now());
-    loop {
-        if sweep.is_empty() && Instant::now() >= next_sweep {
-            let all = app.with_db(mandates::accepted_ids).await;
-            next_sweep = Instant::now() + if all.is_ok() { SWEEP_INTERVAL } else { RETRY_PAUSE };
-            sweep = all.unwrap_or_default();
-        }
-        let mut failed = Vec::new();
-        for id in signals.take().into_iter().chain(sweep.pop()) {
-            if let Err(problem) = reconcile(&app, id, false).await {
-                tracing::debug!(?problem, "cannot apply a policy to offline payments; will retry");
-                failed.push(id);
-            }
-        }
-        if !failed.is_empty() {
-            signals.schedule(failed);
-            sleep(RETRY_PAUSE).await;
-        }
-        let until = if sweep.is_empty() { next_sweep } else { Instant::now() + SWEEP_PAUSE };
-        _ = timeout_at(until, signals.wake.notified()).await;
+/// The mandates that the slow scan has yet to check.
+#[derive(Default)]
+struct Sweep {
+    remaining: Vec<MandateId>,
+    begun: Option<Instant>,
+}
+
+pub(super) fn job() -> Job {
+    let start = |_: &_| Sweep::default();
+    Job::with_state("offline_policies", IDLE_INTERVAL, start, |app, it| Box::pin(check(app, it)))
+        .resting(0, SWEEP_PAUSE..=SWEEP_PAUSE)
+        .woken_by(|app| &app.monitor.renewals.mandates.wake)
+}
+
+/// Checks the mandates with new payments, and the next one of the scan.
+async fn check(app: &Service, sweep: &mut Sweep) -> Result<(), Problem> {
+    let (signals, mut result) = (&app.monitor.renewals.mandates, Ok(()));
+    if sweep.remaining.is_empty() && sweep.begun.is_none_or(|it| it.elapsed() >= SWEEP_INTERVAL) {
+        let all = app.with_db(mandates::accepted_ids).await;
+        result = all.map(|remaining| *sweep = Sweep { remaining, begun: Some(Instant::now()) });
     }
+    for id in signals.take().into_iter().chain(sweep.remaining.pop()) {
+        let checked = reconcile(app, id, false).await;
+        result = result.and(checked.inspect_err(|_| signals.schedule([id])));
+    }
+    if !sweep.remaining.is_empty() {
+        signals.wake.notify_one();
+    }
+    result
 }

@@ -1,6 +1,7 @@
 //! Background job that copies new journal events to the recovery log (operations file) on a second
 //! disk.
 
+use hundi_gateway_runtime::bank::follower::Follower;
 use hundi_gateway_runtime::config::deployment::folder_of;
 use hundi_gateway_runtime::recovery::operations_file::{
     OperationsFileState, OperationsWriter, WriteError, records,
@@ -19,6 +20,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::sync::Notify;
 
+const JOB: &str = "operations_file";
 /// Interval between polls for new journal events.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -50,16 +52,15 @@ pub(crate) async fn tail_journal(
     written: OperationsWriter,
     stopped: &Notify,
 ) -> Option<OperationsFileState> {
-    let (path, mut reached) = (written.path.clone(), Some(written.cursor));
+    let (path, mut follower) = (written.path.clone(), Follower::at(written.cursor));
     let (mut open_writer, mut is_last, mut records) =
         (Some(written), false, records::SidecarWriter::default());
-    let mut reloads = 0;
     loop {
-        let reloads_now = app.monitor.reloads.load(Ordering::SeqCst);
-        if reloads_now != reloads {
-            // The journal was reloaded after an outage and may have lost events in a failover.
-            // Force a reopen of the recovery log, which compares it with the journal.
-            (open_writer, reached, reloads) = (None, None, reloads_now);
+        let position = follower.resume(&app.monitor);
+        let reached = *position;
+        if reached.is_none() {
+            // Reopening the recovery log compares it with the journal.
+            open_writer = None;
             app.flush.set_written(0);
         }
         let (place, number, written) = (path.clone(), app.number, open_writer.take());
@@ -90,7 +91,8 @@ pub(crate) async fn tail_journal(
         };
         match done {
             Ok((written, sidecar, is_more)) => {
-                (reached, records) = (Some(written.cursor), sidecar);
+                (*position, records) = (Some(written.cursor), sidecar);
+                app.monitor.jobs.record(JOB, None);
                 app.monitor.set_operations_file_error(None);
                 app.flush.set_written(written.cursor.next - 1);
                 open_writer = Some(written);
@@ -187,6 +189,7 @@ async fn blocking<T: Send + 'static>(
 }
 
 fn report_write_error(app: &Service, path: &Path, error: &WriteError) {
+    app.monitor.jobs.record(JOB, Some(error.to_string()));
     if app.monitor.set_operations_file_error(Some(error.to_string())) {
         tracing::error!(%error, file = %path.display(), "cannot write the operations file");
     }

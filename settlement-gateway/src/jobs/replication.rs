@@ -4,7 +4,9 @@
 
 use hundi_gateway_operations::system::status::is_asynchronous;
 use hundi_gateway_runtime::bank::high_water::HighWater;
-use hundi_gateway_service::{Service, blocking};
+use hundi_gateway_service::blocking;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::Job;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,34 +15,34 @@ use std::time::Duration;
 const SAVE_EVERY: Duration = Duration::from_secs(1);
 const CHECK_STANDBYS_EVERY: Duration = Duration::from_secs(60);
 
-/// Saves the last event seen committed (the high-water mark) to disk and logs any failure.
-pub(crate) async fn save(high_water: Arc<HighWater>) {
-    if let Ok(Err(error)) = blocking(move || high_water.save()).await {
-        tracing::error!(%error, "the high-water mark is not saved: after a restart, lost events may go unnoticed");
-    }
+/// Saves the last event seen committed (the high-water mark) to disk.
+pub(crate) async fn save(high_water: Arc<HighWater>) -> Result<(), Problem> {
+    blocking(move || high_water.save()).await?.map_err(Problem::internal)
 }
 
-/// Periodically saves the last event seen committed and warns if the database has only asynchronous
-/// standbys. Runs until the gateway stops.
-pub(crate) async fn run(app: Arc<Service>, high_water: Arc<HighWater>) {
-    let saves = async {
-        loop {
-            save(Arc::clone(&high_water)).await;
-            tokio::time::sleep(SAVE_EVERY).await;
-        }
-    };
-    let warns = async {
-        let mut was = false;
-        loop {
-            let is = is_asynchronous(&app).await.unwrap_or(was);
-            if is && !was {
-                tracing::warn!(
-                    "the database has only asynchronous standbys: a failover can lose acknowledged payments"
-                );
-            }
-            was = is;
-            tokio::time::sleep(CHECK_STANDBYS_EVERY).await;
-        }
-    };
-    tokio::join!(saves, warns);
+pub(crate) fn jobs(high_water: Arc<HighWater>) -> [Job; 2] {
+    [
+        Job::with_state(
+            "high_water",
+            SAVE_EVERY,
+            move |_| Arc::clone(&high_water),
+            |_, it| Box::pin(save(Arc::clone(it))),
+        ),
+        Job::with_state(
+            "standbys",
+            CHECK_STANDBYS_EVERY,
+            |_| false,
+            |app, was| {
+                Box::pin(async move {
+                    let is = is_asynchronous(app).await?;
+                    if !std::mem::replace(was, is) && is {
+                        tracing::warn!(
+                            "the database has only asynchronous standbys: a failover can lose acknowledged payments"
+                        );
+                    }
+                    Ok(())
+                })
+            },
+        ),
+    ]
 }

@@ -9,6 +9,7 @@ use hundi_gateway_operations::events::family::{is_family_event, notices};
 use hundi_gateway_operations::events::feed::{self, EVENTS_MAX, EventFilter};
 use hundi_gateway_operations::events::push::{build_payload, encryption_keys, signer};
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::{Job, Next};
 use hundi_gateway_service::run_on_thread;
 use hundi_gateway_service::webhook_client::Client;
 use hundi_gateway_service::{Service, parse, secret};
@@ -23,7 +24,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, sleep_until, timeout_at};
+use tokio::time::{Instant, sleep_until, timeout_at};
 use vapid::Vapid;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -73,17 +74,15 @@ struct Pusher {
     deliveries: JoinSet<Queue>,
 }
 
-/// Delivers push notifications until the gateway stops.
-pub(crate) async fn run(app: Arc<Service>) {
-    let client = app.outbound.client(&app.outbound.customer_networks);
-    let (waiting, busy, turns) = Default::default();
-    let mut pusher = Pusher { app, client, vapid: None, waiting, busy, deliveries: turns };
-    loop {
-        let failed = |error: &Problem| tracing::debug!(?error, "push delivery will be retried");
-        if !pusher.poll().await.inspect_err(failed).unwrap_or(false) {
-            sleep(POLL_INTERVAL).await;
-        }
-    }
+pub(super) fn job() -> Job {
+    let start = |app: &Arc<Service>| {
+        let client = app.outbound.client(&app.outbound.customer_networks);
+        let (waiting, busy, deliveries) = Default::default();
+        Pusher { app: Arc::clone(app), client, vapid: None, waiting, busy, deliveries }
+    };
+    Job::with_state("web_push", POLL_INTERVAL, start, |_, pusher| {
+        Box::pin(async { Ok(if pusher.poll().await? { Next::Again } else { Next::Wait }) })
+    })
 }
 
 impl Pusher {

@@ -8,9 +8,11 @@
 
 mod schedule;
 
+use futures::FutureExt;
 use hundi_gateway_operations::events::feed::cursor::{Cursor, StartPosition};
 use hundi_gateway_operations::events::feed::{self, EVENTS_MAX, EventFilter, RESTORED, ids};
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::Job;
 use hundi_gateway_service::webhook_client::{self, RETRY_AFTER_MAX};
 use hundi_gateway_service::{Service, parse, secret};
 use hundi_gateway_storage::db::feed::Event;
@@ -21,6 +23,7 @@ use hundi_gateway_types::dto::integrations::WebhookFailure;
 use hundi_journal::account::CustomerId;
 use schedule::Schedule;
 use std::collections::BTreeSet;
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
@@ -48,15 +51,9 @@ struct Dispatcher {
     deliveries: JoinSet<(RowId, bool)>,
 }
 
-/// Delivers webhooks until the gateway stops.
-pub(crate) async fn run(app: Arc<Service>) {
-    let mut dispatcher = Dispatcher::default();
-    loop {
-        if let Err(error) = dispatcher.poll(&app).await {
-            tracing::debug!(?error, "webhook polling failed and will be retried");
-        }
-        tokio::time::sleep(POLL_INTERVAL).await;
-    }
+pub(super) fn job() -> Job {
+    let start = |_: &_| Dispatcher::default();
+    Job::with_state("webhooks", POLL_INTERVAL, start, |app, it| Box::pin(it.poll(app)))
 }
 
 impl Dispatcher {
@@ -77,8 +74,11 @@ impl Dispatcher {
         self.wake(app).await?;
         for (id, has_news) in self.schedule.start_deliveries(app.clock.now()) {
             let app = Arc::clone(app);
-            self.deliveries
-                .spawn(async move { (id, deliver(&app, id, has_news).await.unwrap_or(false)) });
+            self.deliveries.spawn(async move {
+                // The schedule must learn that the delivery has ended, even by a panic.
+                let delivered = AssertUnwindSafe(deliver(&app, id, has_news)).catch_unwind().await;
+                (id, matches!(delivered, Ok(Ok(true))))
+            });
         }
         Ok(())
     }

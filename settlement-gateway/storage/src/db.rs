@@ -19,6 +19,7 @@ pub mod copying;
 pub mod core_links;
 pub mod created;
 pub mod customer_details;
+pub mod damaged;
 pub mod deadlines;
 pub mod delegate_keys;
 pub mod devices;
@@ -35,6 +36,7 @@ pub mod integrity;
 pub mod invitations;
 pub mod issued;
 pub mod kill_switches;
+pub mod limit_decisions;
 pub mod limit_defaults;
 pub mod login_attempts;
 pub mod logins;
@@ -229,6 +231,16 @@ pub trait Database: Rows + Debug + Send + Sync {
     /// See [`StoreError`].
     fn purge_erased(&self, _is_wanted: &dyn Fn() -> bool) -> Result<(), StoreError> {
         Ok(())
+    }
+
+    /// Returns the outbox of the mirror, if there is one.
+    fn outbox(&self) -> Option<crate::mirror::outbox::Outbox> {
+        None
+    }
+
+    /// Returns the list in which reads note the rows that they cannot decode.
+    fn damaged_rows(&self) -> Option<&damaged::DamagedRows> {
+        None
     }
 }
 

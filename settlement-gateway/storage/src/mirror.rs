@@ -8,6 +8,7 @@
 pub mod copy;
 mod file;
 mod freshness;
+pub mod outbox;
 pub mod position;
 mod store;
 
@@ -206,9 +207,13 @@ impl Mirror {
         *lock(&self.file) = Err(Outage::from(cause.to_string()));
     }
 
-    /// Empties the mirror's write-ahead log. See [`sqlite::truncate_log`].
+    /// Empties the mirror's write-ahead log, now and again once the outbox has shipped its present
+    /// rows. See [`sqlite::truncate_log`].
     pub(crate) fn truncate_log(&self) -> Result<bool, StoreError> {
-        self.write(|file| Ok(file.truncate_log()?))
+        self.write(|file| {
+            file.outbox.note_erasure();
+            Ok(file.truncate_log()?)
+        })
     }
 
     /// Commits to the mirror the statements that changed `counts` rows in the primary database's

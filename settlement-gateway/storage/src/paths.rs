@@ -16,3 +16,9 @@ pub const DB_FILE_NAME: &str = "register.sqlite";
 pub fn db_file(home: &Home) -> PathBuf {
     home.dir().join(DB_FILE_NAME)
 }
+
+/// Returns the folder by which `init` lets this directory's first start begin the books. A copy of
+/// it does not count: see [`crate::journal::restore_detection`].
+pub fn new_bank_dir(home: &Home) -> PathBuf {
+    home.dir().join("new-bank")
+}

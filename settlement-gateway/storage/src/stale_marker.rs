@@ -40,10 +40,16 @@ pub struct StaleJournal {
     /// Number and time of an event that a gateway saw committed but the journal no longer has.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     high_water: Option<(u64, u64)>,
+    /// Why changes may be lost although no operations file shows any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    doubt: Option<String>,
 }
 
 impl fmt::Display for StaleJournal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(doubt) = &self.doubt {
+            return f.write_str(doubt);
+        }
         if let Some((event, at)) = self.high_water {
             let cause = "a lagging standby has taken over, or an older copy was restored";
             return write!(
@@ -109,6 +115,16 @@ impl StaleJournal {
             high_water: Some((event, at)),
             ..Self::default()
         }
+    }
+
+    /// Creates a marker for a possible loss, which `doubt` describes.
+    pub fn unconfirmed(doubt: String) -> Self {
+        Self { digest: doubt.clone(), doubt: Some(doubt), ..Self::default() }
+    }
+
+    /// Whether this marker is from [`StaleJournal::unconfirmed`].
+    pub fn is_unconfirmed(&self) -> bool {
+        self.doubt.is_some()
     }
 
     /// Whether the journal was found stale because it lacks the last event that a gateway saw

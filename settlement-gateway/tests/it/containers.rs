@@ -197,6 +197,12 @@ fn compose_service_commands_start_two_healthy_gateways() {
         let store = set.remove("HUNDI_GATEWAY_STORE").unwrap();
         assert!(migrates(migrate, volumes, &set, &store), "{store}");
 
+        // Without PostgreSQL, each gateway has books of its own.
+        let mut books = service.clone();
+        *books.as_mapping_get_mut("command").unwrap() =
+            Yaml::load_from_str("[init, --books]").unwrap().remove(0);
+        assert!(play(&books, volumes, &set).status().unwrap().success());
+
         let free = unused();
         set.insert("HUNDI_GATEWAY_MONITORING".into(), free.clone());
         for name in ["HUNDI_GATEWAY_LISTEN", "HUNDI_GATEWAY_API"] {

@@ -4,6 +4,8 @@
 mod by_hand;
 mod complete;
 mod doctor;
+mod fails_closed;
+pub(crate) mod offsite;
 mod rotation;
 mod setup;
 mod stall;
@@ -113,7 +115,7 @@ fn restore_from_mirror_recovers_payments_and_settings() {
 
 #[test]
 fn kills_under_load_lose_nothing_even_without_data_directory() {
-    let bank = Bank::new();
+    let bank = Bank::new().with_operations_file();
     let (process, api) = bank.start();
     let (_, account) = open(&api, "Asha", 11, 1, 1);
     drop(process);

@@ -5,6 +5,9 @@ use crate::command_line::{command, connect, fails_with, json, json_with, spawn_w
 use crate::deploy::docs;
 use crate::gateway::{balance, open};
 use crate::keys::rotation;
+use crate::mirror::offsite::shipped;
+use hundi_gateway_runtime::recovery::encrypted::make_identity;
+use hundi_kit::files::configure;
 use hundi_kit::process::Process;
 use serde_json::Value;
 use std::io::Write;
@@ -76,7 +79,11 @@ impl Scene {
     fn init(&self, more: &[&str]) -> Value {
         let names = ["init", "--network", "test", "--bank", "1", "--name", "Sahakari"];
         let place = ["--pkcs11", MODULE, "--token", "bank"];
-        self.json(&self.dir, &[&names[..], &place, more].concat())
+        let made = self.json(&self.dir, &[&names[..], &place, more].concat());
+        if !more.contains(&"--mirror") {
+            configure(&self.dir, "mirror = 'waived'").unwrap();
+        }
+        made
     }
 
     fn start(&self) -> Process {
@@ -123,8 +130,11 @@ fn hsm_bank_stores_no_online_keys_on_disk() {
         names.sort();
         names
     };
-    assert_eq!(files(&scene.dir), ["certificates", "gateway.toml", "genesis", "hsm.json", "keys"]);
-    assert_eq!(files(&scene.dir.join("keys")), ["CACHEDIR.TAG", "root"]);
+    assert_eq!(
+        files(&scene.dir),
+        ["certificates", "gateway.toml", "genesis", "hsm.json", "keys", "new-bank"]
+    );
+    assert_eq!(files(&scene.dir.join("keys")), ["root"]);
     std::fs::remove_dir_all(scene.dir.join("keys")).unwrap();
     let process = scene.start();
     assert_eq!(process.terminate().unwrap(), Some(0), "it needs none");
@@ -145,6 +155,42 @@ fn hsm_bank_stores_no_online_keys_on_disk() {
         std::fs::copy(other.dir.join(file), scene.dir.join(file)).unwrap();
     }
     scene.fails(&["run", "--no-mdns"], 2, "which is not in the HSM bank");
+}
+
+#[test]
+#[ignore = "hsm: needs softhsm"]
+fn production_bank_needs_a_mirror_and_accepts_an_offsite_restore_by_hand() {
+    let scene = Scene::new();
+    let [far, key, disk] = ["far", "key", "disk"].map(|it| scene.path(it));
+    [&far, &disk].into_iter().for_each(|it| std::fs::create_dir(it).unwrap());
+    let network = scene.init(&["--mirror", &format!("{disk}/mirror")])["network"].clone();
+    let mut unmirrored = command(&scene.dir, &["run", "--no-mdns"]);
+    fails_with(
+        unmirrored.envs(scene.variables()).env("HUNDI_GATEWAY_MIRROR", "none"),
+        2,
+        "second copy",
+    );
+    assert!(!scene.dir.join("journal").exists());
+    let recipient = make_identity(key.as_ref()).unwrap();
+    let settings =
+        format!("offsite = '{far}'\noffsite_every_s = 1\nbackup_recipients = '{recipient}'");
+    configure(&scene.dir, &settings).unwrap();
+    let (process, api) = (scene.start(), connect(&scene.dir));
+    let (_, account) = open(&api, "Asha", 1, 1_000, 500);
+    shipped(&api);
+    drop(process);
+
+    [&scene.dir, Path::new(&disk)].into_iter().for_each(|it| std::fs::remove_dir_all(it).unwrap());
+    let restore = ["--json", "restore", &far, "--identity", &key];
+    scene.fails(&restore[1..], 2, "add --network");
+    let mut restore = command(&scene.dir, &restore);
+    restore.args(["--network", network.as_str().unwrap()]).envs(scene.variables());
+    let restored: Value = serde_json::from_slice(&restore.output().unwrap().stdout).unwrap();
+    let (_process, api) = (scene.start(), connect(&scene.dir));
+    assert_eq!((api.get("/ready").0, balance(&api, &account)), (503, 500));
+    json(&scene.dir, &["resume", "--lost", &restored["lost"].to_string()]);
+    json(&scene.dir, &["account", "fund", &account, "1"]);
+    shipped(&api);
 }
 
 #[test]

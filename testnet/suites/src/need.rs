@@ -56,6 +56,9 @@ pub(crate) static NEEDS: &[Need] = &[
         ["caddy", "age", "openssl", "curl", "jq"].into_iter().all(on_path)
             && exists("/usr/sbin/nginx")
     }),
+    need("seaweedfs", "micromamba, for SeaweedFS from conda-forge", |tools| {
+        tools.join("seaweedfs/.versions").is_file()
+    }),
     need("softhsm", "package softhsm2", |_| exists("/usr/lib/softhsm/libsofthsm2.so")),
     need(
         "brokers",

@@ -27,6 +27,7 @@ pub(crate) const SUITES: &[(&str, &str)] = &[
     ("failover", "kills and partitions of three gateways on Patroni and etcd"),
     ("power-cuts", "power cuts and full disks"),
     ("hsm", "keys in SoftHSM"),
+    ("offsite", "the off-site copy on SeaweedFS, an S3 server"),
     ("brokers", "events through RabbitMQ and NATS"),
     ("packages", "the Debian packages, Kubernetes manifest and Grafana dashboard"),
     ("clients", "generated API clients and their example shops"),

@@ -329,6 +329,8 @@ fn pods_migrate_start_and_survive_rolling_restart() {
     assert!(!unprepared.child.wait().unwrap().success(), "the init container is needed");
     fs::remove_file(pods[0].dir.join("log")).unwrap();
 
+    let mut books = node.command(&["init", "--books"]);
+    assert!(books.env("HUNDI_GATEWAY_STORE", text(&store["url"])).status().unwrap().success());
     let mut running = schedule(&pods, &bank);
     let opened = pods[0].exec(&["account", "open", "Asha", "--currency", "INR"]);
     let account = text(&opened["account"]);

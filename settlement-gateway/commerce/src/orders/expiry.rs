@@ -4,24 +4,21 @@
 use futures::future::join_all;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::{Job, Next};
 use hundi_gateway_service::posting::order_log;
 use hundi_gateway_storage::db::orders::index::{self, Position};
-use std::sync::Arc;
 use std::time::Duration;
 
 const CHECK_EVERY: Duration = Duration::from_secs(1);
 /// Number of orders expired concurrently, so that their writes share journal commits.
 const BATCH_ORDERS_MAX: usize = 32;
 
-pub async fn run(app: Arc<Service>) {
-    loop {
-        match expire_batch(&app).await {
-            Ok(BATCH_ORDERS_MAX) => continue,
-            Ok(_) => {}
-            Err(problem) => tracing::debug!(?problem, "failed to expire orders; will retry"),
-        }
-        tokio::time::sleep(CHECK_EVERY).await;
-    }
+pub fn job() -> Job {
+    Job::new("order_expiry", CHECK_EVERY, |app| {
+        Box::pin(async {
+            Ok(if expire_batch(app).await? == BATCH_ORDERS_MAX { Next::Again } else { Next::Wait })
+        })
+    })
 }
 
 /// Expires the most overdue orders, and returns their number.

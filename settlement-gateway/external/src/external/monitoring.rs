@@ -5,11 +5,11 @@ use super::{accounts, rails, rates};
 use hundi_gateway_runtime::telemetry::metrics::RailReadings;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::Job;
 use hundi_gateway_storage::db::external::{REVIEWS, cases};
 use hundi_gateway_storage::db::rails::RECONCILIATIONS;
 use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
 use hundi_gateway_types::dto::rails::RailStatus;
-use std::sync::Arc;
 use std::time::Duration;
 
 const INTERVAL: Duration = Duration::from_secs(10);
@@ -35,15 +35,10 @@ async fn read(app: &Service) -> Result<RailReadings, Problem> {
     })
 }
 
-/// Refreshes the external payment metrics periodically until shutdown.
-pub(crate) async fn run(app: Arc<Service>) {
-    while app.rails.is_configured() {
-        match read(&app).await {
-            Ok(readings) => app.monitor.metrics.set_rails(readings),
-            Err(problem) => {
-                tracing::debug!(?problem, "failed to read the rails' state; will retry")
-            }
-        }
-        tokio::time::sleep(INTERVAL).await;
-    }
+/// Refreshes the external payment metrics.
+pub(super) fn job() -> Job {
+    Job::new("rail_metrics", INTERVAL, |app| {
+        Box::pin(async { read(app).await.map(|readings| app.monitor.metrics.set_rails(readings)) })
+    })
+    .only_if(|app| app.rails.is_configured())
 }

@@ -14,6 +14,7 @@ use hundi_gateway_runtime::config::rails::{Exchange, RateSource};
 use hundi_gateway_service::access::MANAGE_FUNDS;
 use hundi_gateway_service::command::{Call, Caller, Command, act, change, read_page};
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::{CLOCK_POLL, Job, Next};
 use hundi_gateway_service::posting::toggles;
 use hundi_gateway_service::safety::projection::catch_up;
 use hundi_gateway_service::{Service, run_on_thread};
@@ -189,19 +190,19 @@ async fn current(app: &Service, config: &Exchange) -> Result<Loaded, Problem> {
     Box::pin(load_locked(app, config)).await
 }
 
-/// Reloads the exchange rates periodically until shutdown.
-pub(crate) async fn run(app: Arc<Service>) {
-    let Some(config) = &app.rails.exchange else { return };
-    loop {
-        let last = loaded(&app);
-        let interval = last.problem().map_or(config.refresh_seconds, |_| RETRY_SECONDS);
-        if last.tried_at.is_none_or(|at| app.clock.now().abs_diff(at) >= interval)
-            && let Err(problem) = load(&app, config).await
-        {
-            tracing::debug!(?problem, "failed to load the exchange rates; will retry");
-        }
-        tokio::time::sleep(Duration::from_secs(1)).await;
+pub(super) fn job() -> Job {
+    Job::new("exchange_rates", CLOCK_POLL, |app| Box::pin(load_if_due(app)))
+        .only_if(|app| app.rails.exchange.is_some())
+}
+
+async fn load_if_due(app: &Arc<Service>) -> Result<Next, Problem> {
+    let Some(config) = &app.rails.exchange else { return Ok(Next::Done) };
+    let last = loaded(app);
+    let interval = last.problem().map_or(config.refresh_seconds, |_| RETRY_SECONDS);
+    if last.tried_at.is_some_and(|at| app.clock.now().abs_diff(at) < interval) {
+        return Ok(Next::Idle);
     }
+    load(app, config).await.map(|_| Next::Wait)
 }
 
 fn no_rates() -> Problem {

@@ -18,6 +18,7 @@ use hundi_gateway_service::Service;
 use hundi_gateway_service::access::MANAGE_FUNDS;
 use hundi_gateway_service::command::{Call, Command, change, find_page};
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::{CLOCK_POLL, Job, LastAttempt, Next};
 use hundi_gateway_service::paging::{Page, Paged, paged};
 use hundi_gateway_service::period::parse_day;
 use hundi_gateway_service::posting::order_log::writable_time;
@@ -37,8 +38,6 @@ use hundi_gateway_types::dto::rails::{
 use hundi_gateway_types::dto::staff::Role::Support;
 use jiff::civil::Date;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
-use std::time::Duration;
 
 pub(super) fn commands() -> Vec<Command> {
     let mut all = vec![
@@ -411,17 +410,21 @@ async fn maintain(app: &Service) -> Result<(), Problem> {
     outcome
 }
 
-/// Reconciles with the providers, and prunes old price quotes and plugin logs. Runs until shutdown.
-pub(crate) async fn run(app: Arc<Service>) {
-    let mut last: Option<u64> = None;
-    while app.rails.is_configured() {
-        let now = app.clock.now();
-        if last.is_none_or(|at| now.abs_diff(at) >= INTERVAL_SECONDS) {
-            last = Some(now);
-            if let Err(problem) = maintain(&app).await {
-                tracing::warn!(?problem, "failed to reconcile with the rails; will retry");
-            }
-        }
-        tokio::time::sleep(Duration::from_secs(1)).await;
-    }
+/// Reconciles with the providers, and prunes old price quotes and plugin logs.
+pub(super) fn job() -> Job {
+    Job::with_state(
+        "reconciliation",
+        CLOCK_POLL,
+        |_| LastAttempt::default(),
+        |app, last| {
+            Box::pin(async {
+                match last.is_due(app, INTERVAL_SECONDS) {
+                    true => maintain(app).await.map(|()| Next::Wait),
+                    false => Ok(Next::Idle),
+                }
+            })
+        },
+    )
+    .long()
+    .only_if(|app| app.rails.is_configured())
 }

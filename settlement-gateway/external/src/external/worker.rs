@@ -5,6 +5,7 @@ use super::{codes, driver, machine, rails, reconciliation};
 use crate::external::rails::ExternalState;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::{CLOCK_POLL, Job, Next};
 use hundi_gateway_service::posting::order_log::writable_time;
 use hundi_gateway_storage::db::external::queue::{self, Task, Webhook};
 use hundi_gateway_storage::db::external::{DETAILS, Details, State};
@@ -16,6 +17,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
+use tokio::time::timeout;
 
 /// Maximum length of a provider's payment reference, which must fit in a journal record.
 pub(super) const REFERENCE_BYTES_MAX: usize = 128;
@@ -211,22 +213,33 @@ async fn start_due(
     Ok(())
 }
 
-/// Processes the queue of provider status queries until shutdown.
-pub(crate) async fn run(app: Arc<Service>) {
-    let (mut tasks, mut running) = (JoinSet::new(), HashMap::new());
-    while app.rails.is_configured() {
-        if let Err(problem) = start_due(&app, &mut tasks, &mut running).await {
-            tracing::debug!(?problem, "failed to read the queue of external payments; will retry");
-        }
-        tokio::select! {
-            () = tokio::time::sleep(Duration::from_secs(1)) => {}
-            () = app.domain::<ExternalState>().queued.notified() => {}
-            Some(done) = tasks.join_next_with_id() => {
-                running.remove(&done.as_ref().map_or_else(|it| it.id(), |(id, _)| *id));
-                if let Ok((_, Err(problem))) = done {
-                    tracing::warn!(?problem, "failed to confirm an external payment; will retry");
-                }
+/// The status queries in progress.
+#[derive(Default)]
+struct Queries {
+    tasks: JoinSet<Result<(), Problem>>,
+    running: HashMap<tokio::task::Id, ExternalPaymentId>,
+}
+
+/// Processes the queue of provider status queries.
+pub(super) fn job() -> Job {
+    let start = |_: &_| Queries::default();
+    Job::with_state("external_payments", Duration::ZERO, start, |app, it| Box::pin(poll(app, it)))
+        .only_if(|app| app.rails.is_configured())
+}
+
+/// Starts the queries that are due, and waits until more may be.
+async fn poll(app: &Arc<Service>, queries: &mut Queries) -> Result<Next, Problem> {
+    let Queries { tasks, running } = queries;
+    start_due(app, tasks, running).await?;
+    let queued = timeout(CLOCK_POLL, app.domain::<ExternalState>().queued.notified());
+    tokio::select! {
+        _ = queued => {}
+        Some(done) = tasks.join_next_with_id() => {
+            running.remove(&done.as_ref().map_or_else(|it| it.id(), |(id, _)| *id));
+            if let Ok((_, Err(problem))) = done {
+                tracing::warn!(?problem, "failed to confirm an external payment; will retry");
             }
         }
     }
+    Ok(Next::Again)
 }

@@ -7,10 +7,10 @@ use super::logs::{self, with_history};
 use super::windows::{Content, Windows, schedule};
 use super::{LinkState, Peer, Status, link, lock};
 use crate::interbank::Interbank;
-use futures::future::join_all;
 use hundi_gateway_runtime::config::rails::CLEARING;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::{CLOCK_POLL, Job, Next};
 use hundi_gateway_service::posting::instruction::Instruction;
 use hundi_gateway_service::posting::order_log::writable_time;
 use hundi_gateway_service::posting::toggles;
@@ -19,7 +19,7 @@ use hundi_gateway_types::base::clock;
 use hundi_ledger::id::Hash;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 const INTERVAL: Duration = Duration::from_secs(5);
 /// The time between exchanges when there is nothing to do.
@@ -48,23 +48,32 @@ pub(super) enum Trigger {
     Staff,
 }
 
-/// Clears and settles with all members until shutdown.
-pub async fn run(app: Arc<Service>) {
-    join_all(app.domain::<Interbank>().peers.iter().map(|peer| Box::pin(serve(&app, peer)))).await;
+/// Returns a job for each member, which clears and settles with it.
+pub fn jobs(app: &Service) -> Vec<Job> {
+    let job = |peer: &Arc<Peer>| {
+        let (name, peer) = (format!("member_{}", peer.member.bank), Arc::clone(peer));
+        let start = move |app: &Arc<Service>| (Arc::clone(&peer), app.clock.instant());
+        Job::with_state(&name, Duration::ZERO, start, |app, (peer, next)| {
+            Box::pin(serve(app, peer, next))
+        })
+        .long()
+    };
+    app.domain::<Interbank>().peers.iter().map(job).collect()
 }
 
-async fn serve(app: &Service, peer: &Arc<Peer>) {
-    loop {
+/// Runs a round if the time `next` has come, or if the member has new records. A member's errors are
+/// part of its status.
+async fn serve(app: &Service, peer: &Arc<Peer>, next: &mut Instant) -> Result<Next, Problem> {
+    if app.clock.instant() >= *next {
         round(app, peer, Trigger::Timer).await;
-        let next = app.clock.instant() + INTERVAL;
-        while app.clock.instant() < next {
-            let woken = tokio::time::timeout(Duration::from_secs(1), peer.wake.notified()).await;
-            // Two banks that cannot import each other's records would wake each other for ever.
-            if woken.is_ok() && lock(&peer.status).link == LinkState::Up {
-                round(app, peer, Trigger::NewRecords).await;
-            }
-        }
+        *next = app.clock.instant() + INTERVAL;
+    } else if tokio::time::timeout(CLOCK_POLL, peer.wake.notified()).await.is_ok()
+        // Two banks that cannot import each other's records would wake each other for ever.
+        && lock(&peer.status).link == LinkState::Up
+    {
+        round(app, peer, Trigger::NewRecords).await;
     }
+    Ok(Next::Again)
 }
 
 /// Runs one round, and records its result for staff.

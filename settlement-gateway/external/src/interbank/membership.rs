@@ -5,6 +5,7 @@ use crate::dto::interbank::{Member, WriteOff};
 use hundi_gateway_service::command::{Call, Command, change};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::idempotency::keyed::reference_used;
+use hundi_gateway_service::jobs::{Job, Next};
 use hundi_gateway_service::posting::toggles;
 use hundi_gateway_service::safety::projection;
 use hundi_gateway_service::safety::recovery_records::{Fact, record_all};
@@ -35,11 +36,10 @@ pub(super) fn commands() -> Vec<Command> {
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Journals how the rails file's members differ from those of the last start.
-pub async fn run(app: Arc<Service>) {
-    while let Err(problem) = record(&app).await {
-        tracing::debug!(?problem, "cannot record the members yet; will retry");
-        tokio::time::sleep(RETRY_INTERVAL).await;
-    }
+pub fn job() -> Job {
+    Job::new("membership", RETRY_INTERVAL, |app| {
+        Box::pin(async { record(app).await.map(|()| Next::Done) })
+    })
 }
 
 async fn record(app: &Service) -> Result<(), Problem> {

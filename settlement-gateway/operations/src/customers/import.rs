@@ -19,8 +19,12 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::rbac::Principal;
 use hundi_gateway_service::{Service, audit_log, random};
 use hundi_gateway_storage::db::member_imports::{KEYS, STAGES, Stage, Writes};
-use hundi_gateway_storage::db::{Invitation, InvitationId, invitations};
+use hundi_gateway_storage::db::{
+    Invitation, InvitationId, if_migrated, invitations, notes, recoveries,
+};
 use hundi_gateway_types::base::account_number::AccountNumber;
+use hundi_gateway_types::base::display_name::is_placeholder;
+use hundi_gateway_types::base::house::is_house;
 use hundi_gateway_types::dto::staff::Role::Admin;
 use hundi_journal::input::Input;
 use hundi_ledger::money::Amount;
@@ -40,9 +44,10 @@ const BODY_BYTES_MAX: usize = 4 << 20;
 /// Few enough to leave the core and the rail's calls to customers.
 const CONCURRENT_ROWS: usize = 8;
 
-/// Lets one batch run at a time on this gateway.
+/// Lets one batch run at a time on this gateway. Holds whether all accounts are known to have
+/// names, which only a rebuild changes.
 #[derive(Debug, Default)]
-struct Importing(Mutex<()>);
+struct Importing(Mutex<bool>);
 
 pub fn commands() -> Vec<Command> {
     // A change request would copy the invitations' links into the audit log.
@@ -89,10 +94,33 @@ async fn import(
     }
     // On a task of its own, so that a rerun waits for the batch of a command that was killed.
     let task = tokio::spawn(async move {
-        let _turn = app.domain::<Importing>().0.lock().await;
+        let mut are_named = app.domain::<Importing>().0.lock().await;
+        if !*are_named && batch.rows.iter().any(|it| it.account.is_none()) {
+            require_names(&app).await?;
+            *are_named = true;
+        }
         app.run_batch(run(&app, &batch)).await
     });
     task.await.map_err(Problem::internal)?
+}
+
+/// An account that a rebuild left without a name may be any row's, who would get a second one.
+async fn require_names(app: &Service) -> Result<(), Problem> {
+    let nameless = app.with_db(|db| {
+        if if_migrated(recoveries::all(db))?.is_empty() {
+            return Ok(0);
+        }
+        let (accounts, closed) = (db.accounts()?, notes::all_closed(db)?);
+        let open = accounts.iter().filter(|(id, _)| !is_house(id) && !closed.contains_key(id));
+        Ok(open.filter(|(id, row)| is_placeholder(id, &row.name)).count())
+    });
+    match nameless.await? {
+        0 => Ok(()),
+        count => Err(Problem::conflict(format!(
+            "a rebuild has left accounts without names ({count}), so these members may have accounts \
+             already. Run `account rename` on each, and put its number into the column \"account\""
+        ))),
+    }
 }
 
 async fn run(app: &Service, batch: &MemberBatch) -> Result<MemberBatchOutcome, Problem> {

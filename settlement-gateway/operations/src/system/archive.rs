@@ -3,7 +3,7 @@
 
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
-use std::sync::Arc;
+use hundi_gateway_service::jobs::Job;
 use std::time::Duration;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
@@ -11,19 +11,11 @@ const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// Grants per unit of work. Payments run between two, also while old books convert.
 const PAGE_GRANTS: usize = 4_096;
 
-pub async fn run(app: Arc<Service>) {
-    let mut has_failed = false;
-    loop {
-        let problem = archive_grants(&app).await.err();
-        if let Some(problem) = problem.as_ref().filter(|_| !has_failed) {
-            tracing::warn!(?problem, "cannot archive ended grants; will retry");
-        }
-        has_failed = problem.is_some();
-        if let Err(problem) = compact(&app).await {
-            tracing::warn!(?problem, "cannot compact the journal; will retry");
-        }
-        tokio::time::sleep(POLL_INTERVAL).await;
-    }
+pub fn job() -> Job {
+    Job::new("archive", POLL_INTERVAL, |app| {
+        Box::pin(async { archive_grants(app).await.and(compact(app).await) })
+    })
+    .long()
 }
 
 /// Archives all grants that are due.

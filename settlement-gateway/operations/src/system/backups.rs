@@ -6,6 +6,7 @@ use hundi_gateway_runtime::recovery::backup::{Backup, temp_paths};
 use hundi_gateway_runtime::recovery::encrypted;
 use hundi_gateway_runtime::recovery::restore::remove_folder;
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::{CLOCK_POLL, Job, LastAttempt, Next};
 use hundi_gateway_service::{Service, blocking, run_on_thread};
 use hundi_gateway_types::base::bounds::FREE_BYTES_MIN;
 use hundi_gateway_types::base::format::show_moment;
@@ -16,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::SystemTime;
 use std::{fs, io};
 use tokio::fs::{File, remove_file};
 
@@ -24,8 +25,9 @@ use tokio::fs::{File, remove_file};
 const RECORD: &str = "last-backup.json";
 /// The folder of a test restore, in the data directory. It is not encrypted, so it never stays.
 const SCRATCH: &str = "backup-test";
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_SECONDS: u64 = 3_600;
+/// How often the newest backup is compared with what was written.
+const VERIFY_SECONDS: u64 = 60;
 /// How many backups stay whatever their age, in case the clock is wrong.
 const KEPT_MIN: usize = 3;
 
@@ -36,9 +38,39 @@ pub struct LastBackup {
     /// The scheduled backup's file. A backup by hand has none, because it may be moved.
     pub file: Option<PathBuf>,
     pub error: Option<String>,
-    /// The numbers of the certificates in use, and the public sealing key.
+    /// The first finding of its audit.
+    pub finding: Option<String>,
+    /// The numbers of the certificates in use, the public sealing key, and the recipients.
     #[serde(default)]
     keys: String,
+    written: Option<Written>,
+}
+
+/// A backup's file as it passed its test.
+#[derive(Debug, Serialize, Deserialize)]
+struct Written {
+    bytes: u64,
+    modified: SystemTime,
+    hash: [u8; 32],
+}
+
+impl Written {
+    fn of(file: &Path) -> io::Result<Self> {
+        let (metadata, mut hasher) = (file.metadata()?, blake3::Hasher::new());
+        let (mut content, mut buffer) = (fs::File::open(file)?, vec![0; 1 << 16]);
+        while let read @ 1.. = io::Read::read(&mut content, &mut buffer)? {
+            hasher.update(&buffer[..read]);
+        }
+        let hash = hasher.finalize().into();
+        Ok(Self { bytes: metadata.len(), modified: metadata.modified()?, hash })
+    }
+
+    /// Reads the file only if it has been touched.
+    fn matches(&self, file: &Path) -> io::Result<bool> {
+        let now = file.metadata()?;
+        Ok(now.len() == self.bytes
+            && (now.modified()? == self.modified || Self::of(file)?.hash == self.hash))
+    }
 }
 
 impl LastBackup {
@@ -52,6 +84,14 @@ impl LastBackup {
         let prefix = prefix_of(home.network().ok()?.id(), keys::number(&home).ok()?);
         let (at, file) = list(folder, &prefix).ok()?.pop()?;
         Some(Self { at, file: Some(file), ..Self::default() })
+    }
+
+    /// Whether the scheduled backup is still the file that passed its test.
+    pub(super) fn is_intact(&self) -> bool {
+        self.file.as_deref().is_some_and(|file| match &self.written {
+            Some(written) => written.matches(file).unwrap_or(false),
+            None => encrypted::is_encrypted(file),
+        })
     }
 
     /// Records a backup by hand, unless that would hide a scheduled one.
@@ -95,53 +135,82 @@ pub async fn write(app: &Service, dir: &Path) -> Result<File, Problem> {
     written
 }
 
-/// Makes the scheduled backups until shutdown.
-pub async fn run(app: Arc<Service>) {
-    let (deployment, schedule) = (Arc::clone(&app.deployment), &app.deployment.backups);
-    let (now, keys) = (app.clock.now(), keys_in_use(&app));
-    let resumed = run_on_thread(move |_| resume(&deployment, now, &keys)).await;
-    let (mut at, mut pause) = resumed.ok().flatten().unwrap_or_default();
-    while let Some(folder) = &schedule.dir {
-        // A stopped bank's books may be incomplete, and must not displace good backups.
-        if app.clock.now().abs_diff(at) >= pause && !app.monitor.snapshot().stopped {
-            at = app.clock.now();
-            let file = folder.join(format!(
-                "{}{}.age",
-                prefix(&app),
-                show_moment(at).replace(['-', ':'], "")
-            ));
-            let error = back_up(&app, file.clone(), at).await.err().map(|it| it.to_dto().detail);
-            pause = if error.is_some() { RETRY_SECONDS } else { schedule.every_seconds };
-            error.iter().for_each(|error| tracing::error!(error, "the scheduled backup failed"));
-            let (last, dir) = (
-                LastBackup { at, file: Some(file), error, keys: keys_in_use(&app) },
-                app.deployment.dir.clone(),
-            );
-            drop(blocking(move || last.save(&dir)).await);
-            super::doctor::refresh(&app);
+/// Makes the scheduled backups, and replaces one that is lost.
+pub fn job() -> Job {
+    Job::with_state(
+        "backups",
+        CLOCK_POLL,
+        |_| Schedule::default(),
+        |app, it| Box::pin(it.poll(app)),
+    )
+    .long()
+    .only_if(|app| app.deployment.backups.dir.is_some())
+}
+
+#[derive(Default)]
+struct Schedule {
+    /// The time of the last attempt, and the pause after it.
+    last: (u64, u64),
+    has_failed: bool,
+    verified: LastAttempt,
+}
+
+impl Schedule {
+    async fn poll(&mut self, app: &Service) -> Result<Next, Problem> {
+        let (deployment, now) = (Arc::clone(&app.deployment), app.clock.now());
+        let (schedule, mut next) = (&app.deployment.backups, Next::Idle);
+        if !self.has_failed && self.verified.is_due(app, VERIFY_SECONDS) {
+            let keys = keys_in_use(app);
+            let good = run_on_thread(move |_| last_good(&deployment, now, &keys)).await?;
+            let good =
+                good.inspect_err(|_| (self.last, self.has_failed) = ((now, RETRY_SECONDS), true))?;
+            self.last = good.map_or((0, 0), |at| (at, schedule.every_seconds));
+            next = Next::Wait;
         }
-        tokio::time::sleep(POLL_INTERVAL).await;
+        // A stopped bank's books may be incomplete, and must not displace good backups.
+        let is_due = now.abs_diff(self.last.0) >= self.last.1 && !app.monitor.snapshot().stopped;
+        let Some(folder) = schedule.dir.as_ref().filter(|_| is_due) else { return Ok(next) };
+        let file =
+            folder.join(format!("{}{}.age", prefix(app), show_moment(now).replace(['-', ':'], "")));
+        let mut last = LastBackup {
+            at: now,
+            file: Some(file.clone()),
+            keys: keys_in_use(app),
+            ..LastBackup::default()
+        };
+        let done = back_up(app, file, now).await;
+        let done =
+            done.map(|(written, finding)| (last.written, last.finding) = (Some(written), finding));
+        last.error = done.as_ref().err().map(|it| it.to_dto().detail);
+        self.has_failed = done.is_err();
+        self.last = (now, if self.has_failed { RETRY_SECONDS } else { schedule.every_seconds });
+        let dir = app.deployment.dir.clone();
+        blocking(move || last.save(&dir)).await?;
+        super::doctor::refresh(app);
+        done.map(Next::from)
     }
 }
 
-/// Returns the time of the last attempt and the pause after it, or `None` if a start must repeat a
-/// backup that failed, is missing, or predates a key's rotation.
-fn resume(deployment: &Deployment, now: u64, keys: &str) -> Option<(u64, u64)> {
+/// Returns the time of the last backup, or `None` if it failed, is lost, or predates a change of
+/// keys. Fails if the gateway ended during a test restore.
+fn last_good(deployment: &Deployment, now: u64, keys: &str) -> Result<Option<u64>, Problem> {
     let (dir, schedule) = (&deployment.dir, &deployment.backups);
     // A test restore that exhausts the memory would otherwise end the gateway after every start.
     if fs::remove_dir_all(dir.join(SCRATCH)).is_ok() {
         let error = "the gateway ended during its test restore, which needs as much memory again";
         LastBackup { at: now, error: Some(error.to_owned()), ..LastBackup::default() }.save(dir);
-        return Some((now, RETRY_SECONDS));
+        return Err(Problem::conflict(error));
     }
-    let is_there = |it: &PathBuf| it.parent() == schedule.dir.as_deref() && it.exists();
-    let last = LastBackup::read(dir)?;
-    (last.error.is_none() && last.keys == keys && last.file.as_ref().is_some_and(is_there))
-        .then_some((last.at, schedule.every_seconds))
+    let is_good = |it: &LastBackup| {
+        let folder = it.file.as_deref().and_then(Path::parent);
+        it.error.is_none() && it.keys == keys && folder == schedule.dir.as_deref() && it.is_intact()
+    };
+    Ok(LastBackup::read(dir).filter(is_good).map(|it| it.at))
 }
 
 fn keys_in_use(app: &Service) -> String {
-    format!("{} {} {}", app.keys.issue_certificate, app.keys.settle_certificate, app.sealing)
+    let (keys, recipients) = (&app.keys, app.deployment.backups.recipients.join(","));
+    format!("{} {} {} {recipients}", keys.issue_certificate, keys.settle_certificate, app.sealing)
 }
 
 fn prefix(app: &Service) -> String {
@@ -152,7 +221,12 @@ fn prefix_of(network: impl Display, number: impl Display) -> String {
     format!("hundi-{:.8}-{number}-", network.to_string())
 }
 
-async fn back_up(app: &Service, file: PathBuf, now: u64) -> Result<(), Problem> {
+/// Also returns the first finding of the backup's audit.
+async fn back_up(
+    app: &Service,
+    file: PathBuf,
+    now: u64,
+) -> Result<(Written, Option<String>), Problem> {
     let (folder, prefix) = (file.with_file_name("."), prefix(app));
     let oldest = now.saturating_sub(app.deployment.backups.keep_seconds);
     let plain = {
@@ -174,17 +248,18 @@ async fn back_up(app: &Service, file: PathBuf, now: u64) -> Result<(), Problem> 
         fs::create_dir(&scratch)?;
         let tested =
             encrypted::test_restore((&untested, key), &scratch, (&network, number), is_wanted);
-        remove_folder(&scratch).and(tested)?;
-        fs::rename(untested, file)?;
+        let finding = remove_folder(&scratch).and(tested)?;
+        fs::rename(untested, &file)?;
         fs::File::open(&folder)?.sync_all()?;
-        prune(&folder, &prefix, oldest)
+        prune(&folder, &prefix, oldest)?;
+        Written::of(&file).map(|written| (written, finding))
     });
     done.await?.map_err(Problem::conflict)
 }
 
 /// Fails unless `bytes` more leave room for payments, which stop when the books' or the mirror's
 /// disk is full.
-fn check_room(folder: &Path, bytes: u64) -> io::Result<()> {
+pub(super) fn check_room(folder: &Path, bytes: u64) -> io::Result<()> {
     let needed = bytes.saturating_add(2 * FREE_BYTES_MIN);
     match disk::free_bytes(folder).filter(|free| *free < needed) {
         None => Ok(()),

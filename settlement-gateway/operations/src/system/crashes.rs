@@ -5,11 +5,12 @@ use crate::dto::crashes::{AndroidReport, Crashes, Report, Tally};
 use hundi_gateway_service::Service;
 use hundi_gateway_service::command::{Call, Command, read};
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::Job;
 use hundi_gateway_storage::db::collections::Collection;
 use hundi_gateway_storage::db::{complaints, if_migrated};
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use std::mem;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 pub fn commands() -> Vec<Command> {
@@ -129,34 +130,31 @@ async fn show_android(Call { app, .. }: Call) -> Result<Tally, Problem> {
     Ok(all)
 }
 
-/// Periodically persists crash counts, and prunes old counts and old records of declined payments.
-/// Runs until shutdown.
-pub async fn run(app: Arc<Service>) {
-    loop {
-        tokio::time::sleep(WRITE_EVERY).await;
-        let new = mem::take(&mut *app.domain::<PendingCrashes>().lock());
-        let written = app.with_db_at(move |db, now| {
-            complaints::prune_refusals(db, now)?;
-            if new.web.pages.is_empty() && new.android == Tally::default() {
-                return Ok(());
-            }
-            let (today, oldest) = (day_key(now, 0), day_key(now, RETENTION_DAYS));
-            if_migrated(DAYS.update(db, (&today, None), |stored| {
-                let mut all = stored.clone();
-                merge_counts(&mut all, &new.web);
-                all
-            }))?;
-            if_migrated(ANDROID_DAYS.update(db, (&today, None), |stored| {
-                let mut all = stored.clone();
-                merge(&mut all, &new.android);
-                all
-            }))?;
-            let expired =
-                [DAYS.forgetting_before(&oldest), ANDROID_DAYS.forgetting_before(&oldest)];
-            if_migrated(db.change(&expired)).map(drop)
-        });
-        if let Err(problem) = written.await {
-            tracing::debug!(?problem, "failed to persist crash reports");
+/// Persists crash counts, and prunes old counts and old records of declined payments.
+pub fn job() -> Job {
+    Job::new("crash_reports", WRITE_EVERY, |app| Box::pin(persist(app))).delayed()
+}
+
+async fn persist(app: &Service) -> Result<(), Problem> {
+    let new = mem::take(&mut *app.domain::<PendingCrashes>().lock());
+    let written = app.with_db_at(move |db, now| {
+        complaints::prune_refusals(db, now)?;
+        if new.web.pages.is_empty() && new.android == Tally::default() {
+            return Ok(());
         }
-    }
+        let (today, oldest) = (day_key(now, 0), day_key(now, RETENTION_DAYS));
+        if_migrated(DAYS.update(db, (&today, None), |stored| {
+            let mut all = stored.clone();
+            merge_counts(&mut all, &new.web);
+            all
+        }))?;
+        if_migrated(ANDROID_DAYS.update(db, (&today, None), |stored| {
+            let mut all = stored.clone();
+            merge(&mut all, &new.android);
+            all
+        }))?;
+        let expired = [DAYS.forgetting_before(&oldest), ANDROID_DAYS.forgetting_before(&oldest)];
+        if_migrated(db.change(&expired)).map(drop)
+    });
+    written.await
 }

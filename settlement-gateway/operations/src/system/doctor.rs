@@ -4,32 +4,40 @@
 pub mod checks;
 mod tls;
 
-use super::{expiring_keys, status};
+use super::{expiring_keys, offsite, status};
 use hundi_gateway_runtime::recovery::files::BankFiles;
 use hundi_gateway_runtime::telemetry::stalls::STALL_TIMEOUT;
 use hundi_gateway_service::command::{Call, Command, read};
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::Job;
 use hundi_gateway_service::safety::erasure;
 use hundi_gateway_service::{Service, run_on_thread};
+use hundi_gateway_storage::db::damaged;
 use hundi_gateway_types::base::format::show_moment;
 use hundi_gateway_types::dto::staff::Role::Admin;
 use hundi_gateway_types::dto::status::Finding;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::Notify;
 use utoipa::ToSchema;
 
 pub fn commands() -> Vec<Command> {
-    let run = |call: Call| async move { examine(&call.app).await };
+    let run = |call: Call| async move {
+        offsite::check_now(&call.app);
+        examine(&call.app).await
+    };
     vec![read("/v1/doctor", "Check that the bank is set up safely", run).requires_role(Admin)]
 }
 
 /// Every check, in the order of a report.
-pub const CHECKS: [&str; 11] = [
+pub const CHECKS: [&str; 13] = [
     "books",
     "backups",
     "mirror",
+    "offsite",
+    "jobs",
     "disks",
     "keys",
     "tls",
@@ -40,7 +48,7 @@ pub const CHECKS: [&str; 11] = [
     "pool",
 ];
 /// The checks that need the journal or the customer database.
-const OF_STORES: [&str; 5] = ["mirror", "clock", "staff", "fraud_rules", "pool"];
+const OF_STORES: [&str; 7] = ["mirror", "offsite", "jobs", "clock", "staff", "fraud_rules", "pool"];
 
 const INTERVAL: Duration = Duration::from_secs(60);
 
@@ -86,23 +94,18 @@ pub(super) fn refresh(app: &Service) {
     app.domain::<Latest>().is_stale.notify_one();
 }
 
-/// Repeats the checks until shutdown. A sandbox has nothing to protect.
-pub async fn run(app: Arc<Service>) {
-    if app.state.config.is_sandbox {
-        return;
-    }
-    loop {
-        if let Err(problem) = examine(&app).await {
-            tracing::warn!(?problem, "cannot check the bank; will retry");
-        }
-        _ = tokio::time::timeout(INTERVAL, app.domain::<Latest>().is_stale.notified()).await;
-    }
+/// Repeats the checks. A sandbox has nothing to protect.
+pub fn job() -> Job {
+    Job::new("doctor", INTERVAL, |app| Box::pin(async { examine(app).await.map(drop) }))
+        .woken_by(|app| &app.domain::<Latest>().is_stale)
+        .only_if(|app| !app.state.config.is_sandbox)
 }
 
 async fn examine(app: &Service) -> Result<DoctorReport, Problem> {
     let (deployment, now) = (Arc::clone(&app.deployment), app.clock.now());
     let (mut findings, is_stalled) =
         run_on_thread(move |_| checks::of_machine(&deployment, now)).await?;
+    findings.extend(offsite::finding(app).into_iter().chain(overdue_jobs(app)));
     if !is_stalled {
         findings.extend(unnamed_archives(app).await);
     }
@@ -126,6 +129,21 @@ async fn examine(app: &Service) -> Result<DoctorReport, Problem> {
     Ok(report)
 }
 
+/// Reports the jobs that have failed or hung for five minutes, once for each cause.
+fn overdue_jobs(app: &Service) -> Vec<Finding> {
+    let mut by_error = BTreeMap::<_, Vec<_>>::new();
+    // The checks `offsite` and `backups` report those jobs.
+    let jobs = app.monitor.jobs.list().into_iter().filter(|it| !offsite::is_own(it));
+    for job in jobs.filter(|it| it.is_overdue && it.name != "backups") {
+        by_error.entry(job.error.unwrap_or_default()).or_default().push(job.name);
+    }
+    let finding = |(error, names): (String, Vec<String>)| {
+        let problem = format!("background work keeps failing ({}): {error}", names.join(", "));
+        Finding::new("jobs", problem, "find the cause in the gateway's log")
+    };
+    by_error.into_iter().map(finding).collect()
+}
+
 /// Finds the listed nodes that look like archive nodes, but get no customer's records. A mesh node
 /// that does not answer is reported by the other checks.
 async fn unnamed_archives(app: &Service) -> Vec<Finding> {
@@ -142,6 +160,11 @@ async fn of_stores(app: &Service) -> Result<Vec<Finding>, Problem> {
     let mut findings = app.with_db(move |db| checks::of_database(&deployment, db)).await?;
     findings.extend(app.bank.ask(move |bank| checks::of_books(bank, &clock)).await?);
     findings.extend(crate::reports::general_ledger::posting::finding(app).await?);
+    for (kind, id) in app.with_db(damaged::list).await? {
+        let problem = format!("the row {id} of the collection `{kind}` is damaged, and not used");
+        let fix = "stop the gateway and run `hundi-gateway restore`, which takes it from the mirror. On PostgreSQL, correct it in the table `drawer`";
+        findings.push(Finding::new("books", problem, fix));
+    }
     for (store, why) in app.monitor.unwritable_stores() {
         findings.push(Finding::new(
             "disks",

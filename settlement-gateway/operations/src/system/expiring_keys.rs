@@ -3,12 +3,13 @@
 
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::Job;
 use hundi_gateway_storage::db::feed::Notice;
 use hundi_gateway_storage::db::integrations::Key;
 use hundi_gateway_storage::db::integrations::{KEY_WARNINGS, KEYS, StoredApiKey};
 use hundi_gateway_types::dto::status::ExpiringKey;
 use hundi_journal::account::CustomerId;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(600);
@@ -24,13 +25,8 @@ fn is_expiring(key: &Key, now: u64) -> bool {
     (key.ends - warning..key.ends).contains(&now)
 }
 
-pub async fn run(app: Arc<Service>) {
-    loop {
-        if let Err(problem) = check(&app).await {
-            tracing::debug!(?problem, "cannot check the API keys' expiry; will retry");
-        }
-        tokio::time::sleep(CHECK_INTERVAL).await;
-    }
+pub fn job() -> Job {
+    Job::new("expiring_keys", CHECK_INTERVAL, |app| Box::pin(check(app)))
 }
 
 pub(super) async fn check(app: &Service) -> Result<(), Problem> {

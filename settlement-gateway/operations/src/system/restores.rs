@@ -7,6 +7,7 @@ use hundi_gateway_runtime::recovery::tasks::{TASKS, Task, Trigger};
 use hundi_gateway_service::access::MANAGE_FUNDS;
 use hundi_gateway_service::command::{Call, Command, NoParams, act, find_page};
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::Job;
 use hundi_gateway_service::paging::{Page, Paged, paged};
 use hundi_gateway_service::posting::instruction::Instruction;
 use hundi_gateway_service::{Service, parse};
@@ -16,8 +17,7 @@ use hundi_gateway_types::dto::staff::Role::Admin;
 use hundi_journal::debt::Debt;
 use hundi_ledger::id::{PublicKey, Serial};
 use hundi_service::money::show;
-use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 const LISTED_MAX: usize = 1_000;
 /// Minimum pause between attempts to complete the remaining disaster recovery tasks.
@@ -89,15 +89,11 @@ async fn close(Call { app, at, .. }: Call) -> Result<Done, Problem> {
     app.with_db(move |db| TASKS.forget(db, &id)).await.map(|()| Done {})
 }
 
-/// Periodically tries to complete the remaining disaster recovery tasks, until shutdown.
-pub async fn run(app: Arc<Service>) {
-    loop {
-        let begun = Instant::now();
-        if let Err(problem) = complete_due(&app).await {
-            tracing::debug!(?problem, "cannot check the tasks from a rebuild; will retry");
-        }
-        tokio::time::sleep(PAUSE.max(begun.elapsed() * PAUSE_FACTOR)).await;
-    }
+/// Completes the remaining disaster recovery tasks.
+pub fn job() -> Job {
+    Job::new("restore_tasks", PAUSE, |app| Box::pin(complete_due(app)))
+        .resting(PAUSE_FACTOR, PAUSE..=Duration::MAX)
+        .long()
 }
 
 async fn complete_due(app: &Service) -> Result<(), Problem> {

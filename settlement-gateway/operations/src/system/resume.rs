@@ -66,13 +66,17 @@ pub(crate) async fn stale_journal_status(
         .then(|| format!("the journal lacks records that this bank signed ({records})"));
     let missing = signed.into_iter().chain(stale.as_ref().map(StaleJournal::to_string));
     let missing = missing.collect::<Vec<_>>().join(", and ");
+    let is_only_doubt = records == 0 && stale.as_ref().is_some_and(StaleJournal::is_unconfirmed);
     let StaleJournal { files, operations, moved, .. } = stale.unwrap_or_default();
     let files: Vec<String> = files.iter().map(|file| file.display().to_string()).collect();
     let given: String = files.iter().map(|file| format!(" --operations {file}")).collect();
-    let detail = format!(
-        "{missing}. Stop the gateway, and run `hundi-gateway rebuild{given}`. Only if the missing data cannot be recovered, run \
-         `hundi-gateway resume --lost {number}`"
-    );
+    let advice = match is_only_doubt {
+        true => "To accept the loss".to_owned(),
+        false => format!(
+            "Stop the gateway, and run `hundi-gateway rebuild{given}`. Only if the missing data cannot be recovered"
+        ),
+    };
+    let detail = format!("{missing}. {advice}, run `hundi-gateway resume --lost {number}`");
     Ok(Some(status::StaleJournal { number, detail, operations, moved, files }))
 }
 

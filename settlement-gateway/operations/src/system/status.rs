@@ -61,6 +61,9 @@ async fn status(Call { app, .. }: Call) -> Result<Status, Problem> {
     let HealthSnapshot { epoch, events, stopped, counts, .. } = app.monitor.snapshot();
     let refused = app.monitor.unwritable_stores().into_iter();
     let deployment = std::sync::Arc::clone(&app.deployment);
+    let mut protection = app.with_db(move |db| protection::describe(&deployment, db)).await?;
+    protection.offsite = app.deployment.backups.offsite.as_ref().map(ToString::to_string);
+    protection.offsite_until = super::offsite::copied_until(&app);
     Ok(Status {
         network: app.network.to_string(),
         bank: app.number.0,
@@ -95,10 +98,11 @@ async fn status(Call { app, .. }: Call) -> Result<Status, Problem> {
         contested: counts.contested,
         returned: counts.returned,
         mesh: mesh(&app).await?,
-        protection: app.with_db(move |db| protection::describe(&deployment, db)).await?,
+        protection,
         expiring_keys: super::expiring_keys::of_bank(&app).await?,
         keys_changed: have_keys_changed(&app),
         findings: super::doctor::latest(&app),
+        jobs: app.monitor.jobs.list(),
         version: version::VERSION.to_owned(),
         build: version::BUILD.to_owned(),
     })

@@ -12,7 +12,9 @@ use crate::risk::auto_limits;
 use hundi_gateway_service::access::MANAGE_FUNDS;
 use hundi_gateway_service::command::{Call, Command, change, find};
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::safety::recovery_records::{Fact, record};
 use hundi_gateway_service::{Service, amount, parse_author};
+use hundi_gateway_storage::db::limit_decisions::LimitDecision;
 use hundi_gateway_storage::db::{guardians, if_migrated};
 use hundi_gateway_storage::journal::AccountRow;
 use hundi_gateway_storage::journal::JournalStore;
@@ -104,10 +106,13 @@ pub async fn set_limit(
             "this device is frozen and cannot be given a limit: invite a new phone to the account";
         return Err(Problem::conflict(detail));
     }
+    let is_scored = limit.is_none();
     let limit = match limit {
         Some(limit) => auto_limits::disable(app, key).await.map(|()| limit)?,
         None => auto_limits::enable(app, key).await?,
     };
+    let decision = LimitDecision { device: key, limit, is_scored, since, is_named: show_name };
+    record(app, Fact::Limit(decision)).await?;
     let change = move |journal: &dyn JournalStore| {
         journal.change_standing(&key, |settings| {
             // Staff decline a request for a higher offline limit by setting the current amount

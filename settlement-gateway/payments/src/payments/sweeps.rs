@@ -9,8 +9,10 @@ mod candidates;
 
 use candidates::Candidates;
 use futures::{StreamExt, stream};
+use hundi_gateway_runtime::bank::follower::Follower;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::Job;
 use hundi_gateway_service::posting::instruction::Instruction;
 use hundi_gateway_service::posting::lookup::SWEEP_PREFIXES;
 use hundi_gateway_storage::db::sweep_rules::Rule;
@@ -20,8 +22,7 @@ use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::input::{Operation, OperationKind};
 use hundi_ledger::money::{Amount, Currency};
 use hundi_service::money::parse_currency;
-use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// Minimum and maximum delay between sweep passes, chosen so that money moves within a minute.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -92,16 +93,13 @@ fn due(rule: &Rule, held: impl Fn(&str) -> u64) -> Option<(&str, &str, u64)> {
     (minor > 0).then_some((from, to, minor))
 }
 
-/// Executes due sweeps periodically until the gateway stops.
-pub async fn run(app: Arc<Service>) {
-    let mut candidates = Candidates::default();
-    loop {
-        let begun = Instant::now();
-        if let Err(problem) = run_pass(&app, &mut candidates).await {
-            tracing::debug!(?problem, "sweep pass failed; will retry");
-        }
-        tokio::time::sleep(PAUSE.max(begun.elapsed() * PAUSE_FACTOR).min(PAUSE_MAX)).await;
-    }
+/// Executes due sweeps.
+pub fn job() -> Job {
+    let start = |_: &_| Follower::<Candidates>::default();
+    Job::with_state("sweeps", PAUSE, start, |app, follower| {
+        Box::pin(run_pass(app, follower.resume(&app.monitor).get_or_insert_default()))
+    })
+    .resting(PAUSE_FACTOR, PAUSE..=PAUSE_MAX)
 }
 
 async fn run_pass(app: &Service, candidates: &mut Candidates) -> Result<(), Problem> {

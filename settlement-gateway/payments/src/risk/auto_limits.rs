@@ -7,6 +7,7 @@ use super::assess;
 use crate::risk::RiskState;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::Job;
 use hundi_gateway_storage::db::risk::{self, SCORED_DEVICES, ScoredDevice};
 use hundi_journal::account::CustomerId;
 use hundi_journal::renewal::RenewalSettings;
@@ -154,24 +155,21 @@ pub async fn refresh_for_renewal(
     Ok(load_limits(app, Some(vec![device])).await?.pop().map_or(standing, |(_, now)| now))
 }
 
-/// Refreshes all score-based limits periodically until shutdown. Scores change with time even on
-/// idle accounts.
-pub async fn run(app: Arc<Service>) {
-    loop {
-        let all = app.with_db(|db| SCORED_DEVICES.all(db)).await.unwrap_or_default();
-        for account in all.into_iter().map(|it| it.account).collect::<BTreeSet<_>>() {
-            let begun = Instant::now();
-            if let Err(problem) = refresh(&app, CustomerId(account)).await {
-                tracing::debug!(?problem, "failed to refresh a score-based limit; will retry");
-            }
-            tokio::time::sleep(begun.elapsed() * THROTTLE_FACTOR).await;
-        }
-        _ = tokio::time::timeout(
-            REFRESH_INTERVAL,
-            app.domain::<RiskState>().model_changed.notified(),
-        )
-        .await;
+/// Refreshes all score-based limits. Scores change with time even on idle accounts.
+pub fn job() -> Job {
+    Job::new("scored_limits", REFRESH_INTERVAL, |app| Box::pin(refresh_all(app)))
+        .woken_by(|app| &app.domain::<RiskState>().model_changed)
+        .long()
+}
+
+async fn refresh_all(app: &Service) -> Result<(), Problem> {
+    let (all, mut result) = (app.with_db(|db| SCORED_DEVICES.all(db)).await?, Ok(()));
+    for account in all.into_iter().map(|it| it.account).collect::<BTreeSet<_>>() {
+        let begun = Instant::now();
+        result = result.and(refresh(app, CustomerId(account)).await);
+        tokio::time::sleep(begun.elapsed() * THROTTLE_FACTOR).await;
     }
+    result
 }
 
 /// Reads the offline limit settings of the given devices, or of all devices if `None`.

@@ -5,7 +5,9 @@ use hundi_gateway_service::Service;
 use hundi_gateway_service::access::MANAGE_FUNDS;
 use hundi_gateway_service::command::{Call, Command, change, find};
 use hundi_gateway_service::error::Problem;
-use hundi_gateway_storage::db::{Database, notes, risk};
+use hundi_gateway_service::safety::recovery_records::{Fact, record};
+use hundi_gateway_storage::db::risk::RuleChange;
+use hundi_gateway_storage::db::{Database, notes};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::house::is_house;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
@@ -60,8 +62,7 @@ async fn set(Call { app, .. }: Call, body: ChangeFlowRule) -> Result<PolicyRespo
     // Another gateway may have changed the rule.
     app.state.invalidate_caches();
     let rule = changed(&app, body).await?;
-    app.with_db(move |db| risk::set_flow_rule(db, &rule)).await?;
-    app.state.invalidate_caches();
+    record(&app, Fact::Rule(RuleChange::of_flow_rule(&rule))).await?;
     rules::show(&app).await
 }
 

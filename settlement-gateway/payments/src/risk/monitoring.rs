@@ -7,8 +7,10 @@
 use super::history::{self, JournalSnapshot};
 use super::reviews::new_review;
 use super::{Policy, held_payments, reviews};
+use hundi_gateway_runtime::bank::follower::{Follower, read_between};
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::Job;
 use hundi_gateway_storage::db::risk::Review;
 use hundi_gateway_storage::db::risk::{self, StoredRule};
 use hundi_gateway_types::dto::risk::{ReviewCause, ReviewedPayment, State};
@@ -18,8 +20,7 @@ use hundi_ledger::id::Hash;
 use hundi_risk::life::{MONTH, PaymentSource};
 use hundi_risk::rules::{Attempt, HORIZON, judge};
 use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// Pause between fraud scans of the journal: the minimum pause, and the factor by which the last
 /// scan's duration is multiplied to get the pause.
@@ -31,20 +32,19 @@ const EVENTS_MAX: u64 = 50_000;
 /// Only fraud rules enabled before that event apply to the payment.
 type Entries = BTreeMap<[u8; 32], u64>;
 
-/// Runs the monitoring loop until shutdown.
-pub async fn run(app: Arc<Service>) {
-    let mut seen = None;
-    loop {
-        let begun = Instant::now();
-        for result in
-            [scan_offline_payments(&app, &mut seen).await, close_expired_reviews(&app).await]
-        {
-            if let Err(problem) = result {
-                tracing::debug!(?problem, "transaction monitoring failed; will retry");
-            }
-        }
-        tokio::time::sleep((begun.elapsed() * PAUSE.1).clamp(PAUSE.0, PAUSE.0 * 30)).await;
-    }
+pub fn job() -> Job {
+    Job::with_state(
+        "fraud_monitoring",
+        PAUSE.0,
+        |_| Follower::default(),
+        |app, follower| {
+            Box::pin(async {
+                let scanned = scan_offline_payments(app, follower.resume(&app.monitor)).await;
+                scanned.and(close_expired_reviews(app).await)
+            })
+        },
+    )
+    .resting(PAUSE.1, PAUSE.0..=PAUSE.0 * 30)
 }
 
 async fn close_expired_reviews(app: &Service) -> Result<(), Problem> {
@@ -78,25 +78,22 @@ async fn scan_offline_payments(app: &Service, seen: &mut Option<u64>) -> Result<
     let last = books.past.last().min(after + EVENTS_MAX);
     let read = app.with_journal(move |journal| {
         let mut paid: BTreeMap<CustomerId, Entries> = BTreeMap::new();
-        if after < last {
-            journal.read(after + 1, &mut |event| {
-                let found = match &event.change {
-                    Change::Paid { entry, header, .. } => Some((*entry, header.header.author)),
-                    Change::EntryOpened { entry, .. } => books
-                        .past
-                        .entry(&books.network, entry)
-                        .map(|it| (*entry, it.header.header.author)),
-                    _ => None,
-                };
-                if let Some((entry, payer)) =
-                    found.and_then(|(entry, by)| Some((entry, books.owners.device_owner(&by.key)?)))
-                {
-                    paid.entry(payer).or_default().insert(entry.0, event.number);
-                }
-                event.number < last
-            })?;
-        }
-        journal.sound().map(|()| paid)
+        read_between(journal, (after, last), &mut |event| {
+            let found = match &event.change {
+                Change::Paid { entry, header, .. } => Some((*entry, header.header.author)),
+                Change::EntryOpened { entry, .. } => books
+                    .past
+                    .entry(&books.network, entry)
+                    .map(|it| (*entry, it.header.header.author)),
+                _ => None,
+            };
+            if let Some((entry, payer)) =
+                found.and_then(|(entry, by)| Some((entry, books.owners.device_owner(&by.key)?)))
+            {
+                paid.entry(payer).or_default().insert(entry.0, event.number);
+            }
+        })?;
+        Ok(paid)
     });
     let paid = read.await?;
     for (account, entries) in &paid {

@@ -7,8 +7,9 @@ use hundi_gateway_runtime::config::limits::Limits;
 use hundi_gateway_service::access::MANAGE_FUNDS;
 use hundi_gateway_service::command::{Call, Command, change, find, read};
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::safety::recovery_records::{Fact, record};
 use hundi_gateway_service::{Service, blocking};
-use hundi_gateway_storage::db::risk::{self, StoredRule};
+use hundi_gateway_storage::db::risk::{self, RuleChange, StoredRule};
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::risk::{
     ChangeLargeRule, ChangeRule, Policy as PolicyResponse, ReviewCause, SetRule, State, Trial,
@@ -96,8 +97,7 @@ async fn set(Call { app, .. }: Call, body: ChangeRule) -> Result<PolicyResponse,
         .enabled_rules()
         .find(|it| it.rule.name() == rule.name() && rule.action != Action::Off);
     let set = StoredRule { after: was_on.map_or(last, |it| it.after), ..changed };
-    app.with_db(move |db| risk::set_rule(db, &set)).await?;
-    app.state.invalidate_caches();
+    record(&app, Fact::Rule(RuleChange::of_rule(&set))).await?;
     show(&app).await
 }
 

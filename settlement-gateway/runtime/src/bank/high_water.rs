@@ -58,6 +58,11 @@ impl HighWater {
         Ok(Self { path, db: register, clock, mark, observed: Mutex::default(), saved })
     }
 
+    /// Whether this gateway has seen any event committed.
+    pub(crate) fn is_set(&self) -> bool {
+        locked(&self.mark).is_some()
+    }
+
     /// Records the last of the events read from other gateways. It raises the high-water mark only
     /// once the current journal transaction has ended.
     pub(crate) fn observe(&self, remote: &[Event]) {

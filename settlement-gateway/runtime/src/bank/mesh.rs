@@ -106,6 +106,8 @@ impl Intake {
         let mut rescan_at = Instant::now() + self.rescan;
         let mut retries = Retries::new(self.rescan);
         let mut uploading = Uploading::new();
+        // The start has just submitted the backlog.
+        self.monitor.jobs.record("intake", None);
         loop {
             let has_missed = take_missed_flag(&listener.missed);
             if has_missed || self.comparisons_due.any() || rescan_at <= Instant::now() {
@@ -128,6 +130,7 @@ impl Intake {
                 }
                 () = tokio::time::sleep_until(wake_at) => self.retry(&mut retries).await,
             };
+            self.monitor.jobs.record("intake", submitted.as_ref().err().map(ToString::to_string));
             if !should_continue(submitted, &listener) {
                 return;
             }

@@ -1,12 +1,14 @@
 //! How a gateway is deployed: the settings that `doctor` and the backup job need.
 
 use super::Config;
+use super::offsite::Address;
 use super::webhooks::Webhooks;
 use crate::keys::Access;
 use hundi_gateway_storage::journal::JournalLocation;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
-/// The schedule of encrypted backups.
+/// The schedule of encrypted backups and of the off-site copy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Backups {
     /// Without a folder, the gateway makes none.
@@ -15,11 +17,20 @@ pub struct Backups {
     pub recipients: Vec<String>,
     pub every_seconds: u64,
     pub keep_seconds: u64,
+    pub offsite: Option<Address>,
+    pub offsite_every: Duration,
 }
 
 impl Default for Backups {
     fn default() -> Self {
-        Self { dir: None, recipients: Vec::new(), every_seconds: 86_400, keep_seconds: 35 * 86_400 }
+        Self {
+            dir: None,
+            recipients: Vec::new(),
+            every_seconds: 86_400,
+            keep_seconds: 35 * 86_400,
+            offsite: None,
+            offsite_every: Duration::from_secs(10),
+        }
     }
 }
 

@@ -40,6 +40,8 @@ pub const PREFIX: &str = "HUNDI_GATEWAY_";
 const STORE: &str = "store";
 /// Likewise.
 const OUTBOUND_PROXY: &str = "outbound_proxy";
+/// Likewise, if it is invalid.
+const OFFSITE: &str = "offsite";
 
 /// Name of the only setting that a file may give as a table.
 const CURRENCY_LIMITS: &str = "currency_limits";
@@ -67,6 +69,7 @@ pub struct Settings {
     database_options: postgres::Options,
     /// Synchronous copy of the embedded stores.
     pub mirror: Option<PathBuf>,
+    is_mirror_waived: bool,
     operations_file: Option<PathBuf>,
     listen: Vec<SocketAddr>,
     api: SocketAddr,
@@ -116,6 +119,7 @@ impl Default for Settings {
             database: None,
             database_options: postgres::Options::default(),
             mirror: None,
+            is_mirror_waived: false,
             operations_file: None,
             listen: vec![SocketAddr::from(([0, 0, 0, 0], 0))],
             api: SocketAddr::from(([127, 0, 0, 1], 0)),
@@ -184,7 +188,8 @@ impl fmt::Display for SettingsError {
         write!(f, "{} {many} invalid", self.0.len())?;
         self.0.iter().try_for_each(|InvalidSetting { given, allowed }| {
             let RawSetting { place, key, text } = given;
-            let text = if [STORE, OUTBOUND_PROXY].contains(&&**key) { "…" } else { text };
+            let text =
+                if [STORE, OUTBOUND_PROXY, OFFSITE].contains(&&**key) { "…" } else { text };
             write!(f, "\n  {key} = {text:?} ({place}): expected {allowed}")
         })
     }
@@ -277,11 +282,18 @@ impl Settings {
             _ if let Some(conflict) = self.limits_conflict() => {
                 (CURRENCY_LIMITS, conflict, "amounts in ascending order: set the others too")
             }
-            _ if self.backups.dir.is_some() && self.backups.recipients.is_empty() => (
-                "backup_recipients",
-                "none".to_owned(),
-                "a key from `age-keygen` while backup_dir is set",
-            ),
+            _ if let Some(address) = &self.backups.offsite
+                && self.mirror().is_none()
+                && !self.is_mirror_waived =>
+            {
+                (OFFSITE, address.to_string(), "none without a mirror, from which it is copied")
+            }
+            _ if (self.backups.dir.is_some() || self.backups.offsite.is_some())
+                && self.backups.recipients.is_empty() =>
+            {
+                let allowed = "a key from `age-keygen` while backup_dir or offsite is set";
+                ("backup_recipients", "none".to_owned(), allowed)
+            }
             (None, Some(url), _) => ("public_url", url.clone(), needs_public),
             (None, _, Some(dir)) => ("android_app", dir.display().to_string(), needs_public),
             _ => return Ok(()),
@@ -392,6 +404,7 @@ impl Settings {
             rails: Rails::default(),
             archive_nodes: self.archive_nodes.clone(),
             mirror: self.mirror,
+            is_mirror_waived: self.is_mirror_waived,
             unthrottled: false,
             limits: self.limits,
             backups: self.backups,

@@ -8,6 +8,8 @@ use super::hsm::{self, Hsm};
 use super::{
     BANK_FILE, HSM_FILE, HsmFile, KeysError, ROOT_FILE, SEALING, has_root, random_secret, root,
 };
+use hundi_gateway_storage::journal::restore_detection;
+use hundi_gateway_storage::paths::new_bank_dir;
 use hundi_gateway_types::base::clock::Clock;
 use hundi_ledger::codec::{List, Text, TextError};
 use hundi_ledger::id::{BankNumber, PublicKey};
@@ -184,6 +186,10 @@ pub fn init_with(
         install(home, &network, &request.certify(home)?)?;
         None
     };
+    let permit = new_bank_dir(home);
+    std::fs::create_dir_all(&permit)
+        .map_err(|error| HomeError::Io { path: permit.clone(), error })?;
+    restore_detection::mark(&permit)?;
     home.write_genesis(&network)?;
     Ok(Initialised { network, request: pending_request })
 }

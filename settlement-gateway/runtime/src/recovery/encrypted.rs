@@ -14,9 +14,9 @@ use age::x25519::{Identity, Recipient};
 use age::{DecryptError, Decryptor, Encryptor};
 use hundi_gateway_storage::journal::JournalStore;
 use hundi_gateway_storage::journal::embedded::Embedded;
-use hundi_ledger::id::{BankNumber, SealingKey};
+use hundi_ledger::id::{BankNumber, NetworkId, SealingKey};
 use hundi_ledger::record::network::Network;
-use hundi_node_runtime::home::{Home, replace_private};
+use hundi_node_runtime::home::{Home, HomeError, replace_private};
 use hundi_service::pasted;
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Error, Read, Write};
@@ -24,6 +24,11 @@ use std::path::Path;
 use std::sync::Arc;
 
 const HEADER: &[u8; 18] = b"age-encryption.org";
+
+/// The file in the data directory that lists the recipients whose keys the operator has shown.
+const PROVEN_FILE: &str = "proven-recipients";
+/// Begins the comment by which an identity file names its bank's network.
+const NETWORK_COMMENT: &str = "# network: ";
 
 /// Returns the public key of the identity file at `path`, which it creates if it is missing.
 pub fn make_identity(path: &Path) -> io::Result<String> {
@@ -33,19 +38,58 @@ pub fn make_identity(path: &Path) -> io::Result<String> {
             format!("# public key: {}\n{}\n", new.to_public(), new.to_string().expose_secret());
         replace_private(path, text.as_bytes()).map_err(Error::other)?;
     }
-    Ok(read_identities(path)?[0].to_public().to_string())
+    Ok(Identities::read(path)?.keys[0].to_public().to_string())
 }
 
-/// Returns at least one identity.
-fn read_identities(path: &Path) -> io::Result<Vec<Identity>> {
-    let failed = |why: String| Error::other(format!("{}: {why}", path.display()));
-    let text =
-        pasted::text_of(&fs::read(path).map_err(|it| failed(it.to_string()))?).unwrap_or_default();
-    let all = Vec::from_iter(text.split_whitespace().filter_map(|it| it.parse().ok()));
-    if all.is_empty() {
-        Err(failed("it has no line that begins with AGE-SECRET-KEY-".to_owned()))
-    } else {
-        Ok(all)
+/// Notes in an identity file whose copies it opens, so that a restore can tell them from forgeries.
+pub fn name_network(path: &Path, network: NetworkId) -> io::Result<()> {
+    let text = pasted::text_of(&fs::read(path)?).unwrap_or_default();
+    let text = format!("{NETWORK_COMMENT}{network}\n{text}");
+    replace_private(path, text.as_bytes()).map_err(Error::other)
+}
+
+/// Whether the operator has shown a key for one of `recipients`. See [`Identities::prove`].
+pub fn is_proven(dir: &Path, recipients: &[String]) -> bool {
+    let proven = fs::read_to_string(dir.join(PROVEN_FILE)).unwrap_or_default();
+    proven.lines().any(|key| recipients.iter().any(|it| it == key))
+}
+
+/// At least one secret `age` key.
+pub struct Identities {
+    keys: Vec<Identity>,
+    /// See [`name_network`].
+    pub network: Option<NetworkId>,
+}
+
+impl Identities {
+    pub fn read(path: &Path) -> io::Result<Self> {
+        let failed = |why: String| Error::other(format!("{}: {why}", path.display()));
+        let bytes = fs::read(path).map_err(|it| failed(it.to_string()))?;
+        let text = pasted::text_of(&bytes).unwrap_or_default();
+        let keys = Vec::from_iter(text.split_whitespace().filter_map(|it| it.parse().ok()));
+        if keys.is_empty() {
+            return Err(failed("it has no line that begins with AGE-SECRET-KEY-".to_owned()));
+        }
+        let named = text.lines().find_map(|it| it.strip_prefix(NETWORK_COMMENT));
+        Ok(Self { keys, network: named.and_then(|it| it.trim().parse().ok()) })
+    }
+
+    /// Records that the operator holds these keys. Returns false if none is among `recipients`.
+    pub fn prove(&self, home: &Home, recipients: &[String]) -> Result<bool, HomeError> {
+        let held = Vec::from_iter(self.keys.iter().map(|it| it.to_public().to_string()));
+        let is_recipient = held.iter().any(|it| recipients.contains(it));
+        if is_recipient {
+            home.replace(PROVEN_FILE, held.join("\n").as_bytes())?;
+        }
+        Ok(is_recipient)
+    }
+
+    pub(super) fn decrypt(&self, sealed: &[u8], to: impl Write) -> io::Result<()> {
+        decrypt_with(sealed, &self.as_age(), to)
+    }
+
+    fn as_age(&self) -> Vec<&dyn age::Identity> {
+        self.keys.iter().map(|it| it as _).collect()
     }
 }
 
@@ -67,39 +111,36 @@ pub fn decrypt(
     (home, access): (&Home, &Access),
     to: &Path,
 ) -> io::Result<()> {
-    let (own, bank) = (identity.map(read_identities).transpose()?, BankIdentity { home, access });
-    let keys = own.iter().flatten().map(|it| it as &dyn age::Identity);
-    decrypt_with(from, &Vec::from_iter(keys.chain([&bank as _])), to)
+    let (own, bank) = (identity.map(Identities::read).transpose()?, BankIdentity { home, access });
+    let keys = own.iter().flat_map(Identities::as_age).chain([&bank as _]);
+    decrypt_with(BufReader::new(File::open(from)?), &Vec::from_iter(keys), File::create(to)?)
 }
 
-fn decrypt_with(from: &Path, keys: &[&dyn age::Identity], to: &Path) -> io::Result<()> {
-    let damaged =
-        || Error::new(io::ErrorKind::InvalidData, "it is truncated or damaged: use another one");
-    let file = Decryptor::new_buffered(BufReader::new(File::open(from)?)).map_err(|_| damaged())?;
+fn decrypt_with(
+    from: impl BufRead,
+    keys: &[&dyn age::Identity],
+    mut to: impl Write,
+) -> io::Result<()> {
+    let damaged = || Error::new(io::ErrorKind::InvalidData, "it is truncated or damaged");
+    let file = Decryptor::new_buffered(from).map_err(|_| damaged())?;
     let mut plain = file.decrypt(keys.iter().copied()).map_err(|error| match error {
         DecryptError::NoMatchingKeys => Error::other("it was encrypted to another key"),
         DecryptError::Io(error) => error,
         _ => damaged(),
     })?;
-    let copied = io::copy(&mut plain, &mut File::create(to)?);
+    let copied = io::copy(&mut plain, &mut to);
     copied.map(drop).map_err(|error| if error.raw_os_error().is_some() { error } else { damaged() })
 }
 
-/// An encrypted backup's additional key, which exists only in memory. It lets the gateway test the
-/// file without holding the bank's key.
-pub struct TestKey(Identity);
-
-/// Encrypts a scheduled backup to `recipients`, and syncs the result.
-pub fn encrypt(plain: File, recipients: &[String], to: &Path) -> io::Result<TestKey> {
-    let (key, mut readers, file) =
-        (Identity::generate(), Readers::listed(recipients)?, File::create(to)?);
-    readers.0.push(Box::new(key.to_public()));
+/// Encrypts a scheduled backup to `recipients`, and syncs the result. Returns its test key.
+pub fn encrypt(plain: File, recipients: &[String], to: &Path) -> io::Result<Identities> {
+    let ((readers, key), file) = (Readers::with_test_key(recipients)?, File::create(to)?);
     readers.encrypt(plain, &file)?;
-    file.sync_all().map(|()| TestKey(key))
+    file.sync_all().map(|()| key)
 }
 
 /// The public keys to which a file is encrypted.
-pub struct Readers(Vec<Box<dyn age::Recipient + Send>>);
+pub struct Readers(Vec<Box<dyn age::Recipient + Send + Sync>>);
 
 impl Readers {
     /// Returns the readers of a file made by hand: `recipients`, and the sealing key `in_use` or
@@ -122,6 +163,14 @@ impl Readers {
         Ok(readers)
     }
 
+    /// Returns `recipients` with one more, whose key exists only in memory. It lets the gateway test
+    /// a copy without holding the bank's key.
+    pub(super) fn with_test_key(recipients: &[String]) -> io::Result<(Self, Identities)> {
+        let (key, mut readers) = (Identity::generate(), Self::listed(recipients)?);
+        readers.0.push(Box::new(key.to_public()));
+        Ok((readers, Identities { keys: vec![key], network: None }))
+    }
+
     fn listed(recipients: &[String]) -> io::Result<Self> {
         let parse = |it: &String| Ok(Box::new(it.parse::<Recipient>().map_err(Error::other)?) as _);
         recipients.iter().map(parse).collect::<io::Result<_>>().map(Self)
@@ -136,15 +185,16 @@ impl Readers {
     }
 }
 
-/// Restores an encrypted backup into the empty folder `scratch`, and audits it.
+/// Restores an encrypted backup into the empty folder `scratch`, and returns its audit's first
+/// finding. The books have that finding too, so it is no fault of the backup.
 pub fn test_restore(
-    (file, key): (&Path, TestKey),
+    (file, key): (&Path, Identities),
     scratch: &Path,
     (network, number): (&Network, BankNumber),
     is_wanted: &dyn Fn() -> bool,
-) -> io::Result<()> {
+) -> io::Result<Option<String>> {
     let plain = scratch.join("backup");
-    decrypt_with(file, &[&key.0], &plain)?;
+    decrypt_with(BufReader::new(File::open(file)?), &key.as_age(), File::create(&plain)?)?;
     backup::unpack(&plain, scratch, (network.id(), number)).map_err(Error::other)?;
     let journal = Embedded::open(&scratch.join("journal"), network.id()).map_err(Error::other)?;
     let journal: Arc<dyn JournalStore> = Arc::new(journal);
@@ -158,5 +208,5 @@ pub fn test_restore(
         is_wanted,
     );
     let first = audit.map_err(Error::other)?.findings.into_iter().next();
-    first.map_or(Ok(()), |it| Err(Error::other(format!("its audit failed: {it}"))))
+    if is_wanted() { Ok(first) } else { Err(Error::other("its test was interrupted")) }
 }

@@ -235,6 +235,12 @@ impl OperationsFileState {
         is_old: bool,
     ) -> Result<Self, WriteError> {
         let mut stale = stale_journal::find(path, (bank, &tasks::deferred(db)?), is_old)?;
+        // The operator is already asked to accept the loss of whatever a missing file held.
+        if let Some(missing) = stale.as_mut().filter(|it| it.operations == 0)
+            && let Some(asked) = stale_marker::load_active(db)?.filter(|it| it.is_unconfirmed())
+        {
+            *missing = asked;
+        }
         if let Some(lost) = &stale
             && lost.is_loss_accepted(db)?
         {

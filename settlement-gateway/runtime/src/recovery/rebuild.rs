@@ -5,6 +5,7 @@
 
 pub mod accounts;
 pub mod gaps;
+mod limits;
 mod terminals;
 
 use super::backup::{self, Backup, BackupError};
@@ -20,7 +21,7 @@ use crate::keys::{self, KeysError, certificates};
 use accounts::{AccountsError, AccountsFile};
 use hundi_gateway_storage::db::recoveries::Recovery;
 use hundi_gateway_storage::db::sqlite::Sqlite;
-use hundi_gateway_storage::db::{self, Database, cards, holds, notes, projection};
+use hundi_gateway_storage::db::{self, Database, holds, notes, projection};
 use hundi_gateway_storage::journal::embedded::Embedded;
 use hundi_gateway_storage::journal::{
     self, AccountRow, JournalLocation, JournalStore, StoreError, Unit, restore_detection,
@@ -37,7 +38,7 @@ use hundi_journal::hold::EscrowId;
 use hundi_journal::input::{Input, Operation, OperationKind};
 use hundi_journal::rebuild::{Missing, Rebuilt};
 use hundi_journal::state::Customer;
-use hundi_ledger::id::{AuthorId, Hash, PublicKey};
+use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::money::Currency;
 use hundi_ledger::record::network::Network;
 use hundi_node_runtime::home::{Home, HomeError};
@@ -302,7 +303,7 @@ pub fn from_records(
         // An old accounts file may name customers who have since been erased, so reapply the
         // erasures from the journal.
         projection::reset(&*target.db)?;
-        restore_standings(&bank, &*target.journal, &*target.db)?;
+        limits::restore(&bank, &*target.journal, &*target.db)?;
         stale_marker::save(&*target.db, stale.as_ref())?;
         let open = TASKS.all(&*target.db)?.len() + bank.rebuild_debts().count();
         let remaining = stale.iter().map(|stale| format!("The bank is stopped: {stale}"));
@@ -374,33 +375,6 @@ fn import_operations_files(
 fn read_failed(file: &Path) -> impl Fn(io::Error) -> RebuildError {
     let file = file.to_path_buf();
     move |error| RebuildError::Operations(file.clone(), error.into())
-}
-
-/// Restores devices' lost offline spending limits. The bank issues a limit as renewable allowances
-/// (grants) of half its amount each, so the limit is twice the latest such allowance. Without a
-/// limit, renewals would stop. A stored name card shows that its device may show its name.
-fn restore_standings(
-    bank: &Bank,
-    journal: &dyn JournalStore,
-    db: &dyn Database,
-) -> Result<(), StoreError> {
-    let with_limits: BTreeSet<PublicKey> =
-        journal.standings(None)?.into_iter().map(|it| it.0).collect();
-    for (key, author) in bank.authors().iter().filter(|(key, _)| !with_limits.contains(*key)) {
-        // Ignore expired allowances (grants): if all expired without renewal, the device's offline
-        // limit is taken to have been revoked.
-        let grants = author.grants.values().map(|it| &it.grant);
-        let mut halves =
-            grants.filter(|it| it.is_half() && u64::from(it.expiry) >= Clock::system().now());
-        let half = halves.next_back().map(|it| it.limit);
-        if let Some(Ok(limit)) = half.map(|half| half.add(half)) {
-            journal.change_standing(key, |held| held.limit = limit)?;
-        }
-        if cards::find(db, &bank.network().id(), key)?.is_some_and(|card| card.is_named()) {
-            journal.change_standing(key, |held| held.is_named = true)?;
-        }
-    }
-    Ok(())
 }
 
 /// Marks the journal as restored, which halts signing so that the bank cannot contradict records

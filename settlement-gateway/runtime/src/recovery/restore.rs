@@ -1,7 +1,7 @@
-//! Exact restore from the mirror (a synchronous copy on another disk) or from a recovered
-//! PostgreSQL database. The restored stores are crash-consistent. They are audited, and the bank
-//! resumes unless there is evidence of later changes. Missing data is not reconstructed: that is
-//! left to [`super::rebuild`].
+//! Exact restore from the mirror (a synchronous copy on another disk), its off-site copy, or a
+//! recovered PostgreSQL database. The restored stores are crash-consistent. They are audited, and
+//! the bank resumes if an independent record shows no later changes. Missing data is not
+//! reconstructed: that is left to [`super::rebuild`].
 
 use super::files::BankFiles;
 use super::operations_file::records;
@@ -16,8 +16,9 @@ use hundi_gateway_storage::db::server_time;
 use hundi_gateway_storage::journal::{JournalLocation, Unit, open_with_db, restore_detection};
 use hundi_gateway_storage::mirror::{self, MirrorError, Positions};
 use hundi_gateway_storage::paths::{DB_FILE_NAME, db_file, journal_dir};
-use hundi_gateway_storage::stale_marker;
+use hundi_gateway_storage::stale_marker::{self, StaleJournal};
 use hundi_gateway_types::base::clock::Clock;
+use hundi_gateway_types::base::format::show_moment;
 use hundi_journal::bank::Bank;
 use hundi_journal::input::{Input, Keys};
 use hundi_journal::limits::ITEMS_PER_SUBMISSION_MAX;
@@ -60,8 +61,33 @@ pub struct RestoreReport {
     pub is_clock_doubted: bool,
     /// Settings files that differ from those that the bank last ran with, and lost key rotations.
     pub warnings: Vec<String>,
+    /// Whether an independent record shows that the copy lacks nothing.
+    pub is_confirmed: bool,
+    /// The number with which `resume --lost` accepts what the copy may lack.
+    pub loss_code: Option<u32>,
     /// What the restore could not verify.
     pub unchecked: Vec<String>,
+}
+
+/// Where a mirror file comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Origin {
+    /// A disk. With `accepts_outdated`, even a mirror that is known to lack changes is restored,
+    /// and the bank stays stopped.
+    Disk { accepts_outdated: bool },
+    /// The off-site copy, which has every change up to the Unix time `until`.
+    Offsite { until: u64, is_cut_short: bool },
+}
+
+/// What is known about the changes after a copy's last event.
+#[derive(Clone, Copy, Default)]
+struct Evidence {
+    /// Why the mirror is known to lack some.
+    outdated: Option<&'static str>,
+    /// Whether the copy is damaged at its end.
+    is_cut_short: bool,
+    /// Whether the data directory's own stores have none.
+    is_current: bool,
 }
 
 /// Restores the bank from `file`, from its configured mirror, or in its recovered PostgreSQL
@@ -75,15 +101,14 @@ pub fn restore(
     file: Option<&Path>,
     (run, clock): (Run, &Clock),
 ) -> Result<RestoreReport, RebuildError> {
-    restore_copy(home, settings, (file, false), (run, clock))
+    restore_copy(home, settings, (file, Origin::Disk { accepts_outdated: false }), (run, clock))
 }
 
-/// Like [`restore`]. With `accepts_outdated`, also restores a mirror that is known to lack changes, and
-/// leaves the bank stopped.
+/// Like [`restore`], for a file of any [`Origin`].
 pub fn restore_copy(
     home: &Home,
     settings: &Settings,
-    (file, accepts_outdated): (Option<&Path>, bool),
+    (file, origin): (Option<&Path>, Origin),
     (run, clock): (Run, &Clock),
 ) -> Result<RestoreReport, RebuildError> {
     let number = keys::number(home)?;
@@ -102,8 +127,7 @@ pub fn restore_copy(
         let kept = records::read(path).map_err(failed_at(path))?;
         signed.extend(kept.into_iter().filter(is_signed_by_bank));
     }
-    let restore =
-        Restore { home, settings, run, clock: clock.guarded(), accepts_outdated, signed, is_live };
+    let restore = Restore { home, settings, run, clock: clock.guarded(), origin, signed, is_live };
     if settings.store() != JournalLocation::Directory {
         if let Some(file) = file {
             return Err(refusal(
@@ -112,7 +136,7 @@ pub fn restore_copy(
             ));
         }
         let target = Target::open(home, settings, number, run)?;
-        return restore.resume(&target, None);
+        return restore.resume(&target, Evidence::default());
     }
     let no_mirror = "no `mirror` is set: name its file, as in `restore FILE`. Without a mirror, use \
                      `rebuild --from-backup FILE`";
@@ -143,7 +167,7 @@ struct Restore<'a> {
     settings: &'a Settings,
     run: Run,
     clock: Clock,
-    accepts_outdated: bool,
+    origin: Origin,
     /// Copies of the bank's signed records from outside the journal.
     signed: Vec<Vec<u8>>,
     /// Whether this is a dry run while a gateway is running, whose files may be newer than any
@@ -165,9 +189,10 @@ impl Restore<'_> {
         let readable = writable_copy(source, staging).map_err(failed_at(source))?;
         let extracted = mirror::extract(&readable, (network.id(), number), (&journal, &db));
         let extracted = extracted.map_err(MirrorError::widen::<RebuildError>)?;
-        let outdated =
-            extracted.outdated.filter(|_| !self.is_live || Some(source) != self.settings.mirror());
-        if let Some(cause) = outdated.filter(|_| !self.accepts_outdated) {
+        let is_in_use = self.is_live && Some(source) == self.settings.mirror();
+        let outdated = extracted.outdated.filter(|_| !is_in_use);
+        let accepts_outdated = self.origin == Origin::Disk { accepts_outdated: true };
+        if let Some(cause) = outdated.filter(|_| !accepts_outdated) {
             let why = format!(
                 "{cause}. Use a current and whole copy. If there is none, add --accept-outdated"
             );
@@ -183,6 +208,16 @@ impl Restore<'_> {
             let why = "an outdated or read-only file cannot stay the bank's mirror: move it aside with its `-wal` file, and name it, as in `restore FILE`";
             return Err(refusal(source, why));
         }
+        let evidence = match self.origin {
+            Origin::Offsite { is_cut_short, .. } => {
+                Evidence { is_cut_short, ..Evidence::default() }
+            }
+            Origin::Disk { .. } => Evidence {
+                outdated,
+                is_cut_short: extracted.has_torn_log,
+                is_current: is_in_use || current == Some(extracted.positions()),
+            },
+        };
         if self.run == Run::Real {
             match own {
                 Some(_) => extracted.fence(&journal, &db)?,
@@ -192,7 +227,7 @@ impl Restore<'_> {
         let location = &JournalLocation::Directory;
         let report = self.resume(
             &Target::open_at(location, (&journal, &db), own, (network, number))?,
-            outdated,
+            evidence,
         )?;
         restore_detection::mark(&journal)?;
         Ok(report)
@@ -200,11 +235,7 @@ impl Restore<'_> {
 
     /// Audits the restored stores, skips ahead in the numbering of signed records, and resumes the
     /// bank if nothing is missing.
-    fn resume(
-        &self,
-        target: &Target,
-        outdated: Option<&str>,
-    ) -> Result<RestoreReport, RebuildError> {
+    fn resume(&self, target: &Target, evidence: Evidence) -> Result<RestoreReport, RebuildError> {
         let (journal, db) = (&*target.journal, &*target.db);
         let mut bank = target.load()?;
         let (events, head, last_event_at) = (bank.events(), bank.journal_head(), bank.decided_at());
@@ -213,17 +244,10 @@ impl Restore<'_> {
             return Err(refusal(self.home.dir(), why));
         }
         let (stored, writes) = (BankFiles::load(db)?, self.run == Run::Real);
-        let unchecked = [
-            (
-                self.settings.operations_file().is_none_or(|it| !it.exists()),
-                "whether a newer copy exists, because there is no operations file: check the time of the last event",
-            ),
-            (
-                stored.is_none(),
-                "the sealing keys and the settings, because an earlier release wrote this copy",
-            ),
-        ];
-        let unchecked = unchecked.into_iter().filter(|it| it.0).map(|it| it.1.to_owned()).collect();
+        let unchecked = stored.is_none().then(|| {
+            "the sealing keys and the settings, because an earlier release wrote this copy"
+                .to_owned()
+        });
         let files = stored.unwrap_or_default();
         let keys = keys::restored::load(
             self.home,
@@ -235,19 +259,7 @@ impl Restore<'_> {
         let audit =
             verify::audit(journal, target.network.id(), target.number, Some((events, head)));
         let (findings, was_stopped) = (audit?.findings, bank.fault().is_some());
-        let mut stale = stale_marker::load_active(db)?;
-        if journal.is_shared() && !self.is_live {
-            let high_water =
-                HighWater::open(self.home.dir(), Arc::clone(&target.db), self.clock.clone())?;
-            stale = high_water.find_loss(journal, &bank)?.or(stale);
-        }
-        if let Some(path) = self.settings.operations_file().filter(|_| !self.is_live) {
-            let found = stale_journal::find(path, (&bank, &tasks::deferred(db)?), false);
-            // Consider only findings in the current recovery log: an operator has already dealt
-            // with the older, rotated ones.
-            let found = found.map_err(failed_at(path))?.filter(|it| it.files.contains(path));
-            stale = found.or(stale);
-        }
+        let (mut stale, is_compared) = self.find_later_changes(target, &bank)?;
         bank.date_by(Some(self.clock.now().max(last_event_at)));
         // No copy can prove that it is the newest, so record a restore: the bank then avoids
         // sequence numbers that later signed records may have used.
@@ -255,11 +267,15 @@ impl Restore<'_> {
         let mut unit = Unit { events: vec![stop], ..Unit::default() };
         let unknown = self.compare_records(&mut bank, &keys, &mut unit)?;
         let rebuild = "Run `hundi-gateway rebuild`";
-        let stopped = match &stale {
+        let outdated = evidence.outdated;
+        let mut stopped = match &stale {
             _ if !findings.is_empty() => Some(
                 "the audit failed. Restore an earlier copy, or `resume` if the findings are known"
                     .to_owned(),
             ),
+            Some(stale) if stale.is_unconfirmed() => {
+                Some(format!("{stale}. Start the gateway, and see `status`"))
+            }
             Some(stale) => Some(format!("{stale}. {rebuild}")),
             None if outdated.is_some() => outdated.map(|cause| format!("{cause}. {rebuild}")),
             None if unknown > 0 => Some(format!(
@@ -268,6 +284,23 @@ impl Restore<'_> {
             None => was_stopped
                 .then(|| "the bank was stopped before. Start it, and see `status`".to_owned()),
         };
+        let (until, method) = match self.origin {
+            Origin::Offsite { until, .. } => (until.max(last_event_at), Method::Offsite),
+            Origin::Disk { .. } if journal.is_shared() => (last_event_at, Method::Database),
+            Origin::Disk { .. } => (last_event_at, Method::Mirror),
+        };
+        let is_offsite = method == Method::Offsite;
+        let is_confirmed = !is_offsite && (is_compared || evidence.is_current);
+        let mut loss_code = None;
+        let must_ask = !self.settings.access.demo || evidence.is_cut_short;
+        if stopped.is_none() && !is_confirmed && must_ask && writes {
+            let doubt = format!("the restored books may lack changes after {}", show_moment(until));
+            let marker = stale.insert(StaleJournal::unconfirmed(doubt));
+            loss_code = stale_journal::confirmation_code(bank.fault(), Some(marker));
+            stopped = loss_code.map(|code| {
+                format!("{marker}. To accept that, start the gateway, and run `hundi-gateway resume --lost {code}`")
+            });
+        }
         if stopped.is_none() {
             self.decide(&mut bank, &keys, Input::Resume, &mut unit)?;
         }
@@ -275,8 +308,11 @@ impl Restore<'_> {
             journal.require_format(bank.format())?;
             stale.iter().try_for_each(|stale| stale_marker::save(db, Some(stale)))?;
             target.append(events, &unit, None)?;
-            let method = if journal.is_shared() { Method::Database } else { Method::Mirror };
-            let remaining = Vec::from_iter(stopped.clone());
+            let mut remaining = Vec::from_iter(stopped.clone());
+            if is_offsite || loss_code.is_some() {
+                tasks::after_unconfirmed_restore(db, self.settings, until)?;
+                remaining.push("See the tasks under Today".to_owned());
+            }
             // Use a clock that may be days ahead of the journal, because it may be right after a
             // long outage.
             tasks::log(db, (method, self.clock.for_devices().micros()), last_event_at, &remaining)?;
@@ -293,8 +329,38 @@ impl Restore<'_> {
             set_aside: None,
             is_clock_doubted: self.clock.is_doubted(),
             warnings,
-            unchecked,
+            is_confirmed,
+            loss_code,
+            unchecked: Vec::from_iter(unchecked),
         })
+    }
+
+    /// Looks for later changes in the high-water mark and the operations file. Also returns whether
+    /// there was either to compare with.
+    fn find_later_changes(
+        &self,
+        Target { journal, db, .. }: &Target,
+        bank: &Bank,
+    ) -> Result<(Option<StaleJournal>, bool), RebuildError> {
+        let mut stale = stale_marker::load_active(&**db)?;
+        if self.is_live {
+            return Ok((stale, journal.is_shared()));
+        }
+        let mut is_compared = false;
+        if journal.is_shared() {
+            let high_water = HighWater::open(self.home.dir(), Arc::clone(db), self.clock.clone())?;
+            is_compared = high_water.is_set();
+            stale = high_water.find_loss(&**journal, bank)?.or(stale);
+        }
+        if let Some(path) = self.settings.operations_file() {
+            let found = stale_journal::find(path, (bank, &tasks::deferred(&**db)?), true);
+            let found = found.map_err(failed_at(path))?;
+            // A finding without operations means that the file is missing, empty or another bank's.
+            is_compared |= path.exists() && found.as_ref().is_none_or(|it| it.operations > 0);
+            // An operator has already dealt with findings in the older, rotated files.
+            stale = found.filter(|it| it.operations > 0 && it.files.contains(path)).or(stale);
+        }
+        Ok((stale, is_compared))
     }
 
     /// Submits outside copies of the bank's signed records to the halted bank. Returns how many its

@@ -5,6 +5,7 @@ use super::rebuild::accounts::ExportedOperation;
 use crate::config::settings::Settings;
 use hundi_gateway_storage::db::change_requests::{self, ChangeRequest};
 use hundi_gateway_storage::db::collections::Collection;
+use hundi_gateway_storage::db::external::QUOTES;
 use hundi_gateway_storage::db::{Database, if_migrated};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::format::show_moment;
@@ -17,7 +18,7 @@ use serde_json::json;
 use std::collections::BTreeSet;
 
 /// Open follow-up tasks from a rebuild, keyed by [`Task::id`].
-pub const TASKS: Collection<Task> = Collection::of("restore task");
+pub const TASKS: Collection<Task> = Collection::of_work("restore task");
 /// References of the operations that a rebuild deferred to follow-up tasks. They are in the
 /// recovery log but not yet in the journal, which must not halt the bank.
 const DEFERRED: Collection<[u8; 16]> = Collection::of("deferred operation");
@@ -135,8 +136,9 @@ pub(super) fn checklist(bank: &Bank, settings: &Settings, lost: Lost) -> Vec<Tas
             lost.names
         )
     });
+    let settings_lost = if lost.has_operations_file { "" } else { ", limits and fraud rules" };
     let decisions = format!(
-        "Repeat the freezes, limit cuts and fraud rules that staff decided after {since}. Pending \
+        "Repeat the freezes{settings_lost} that staff decided after {since}. Pending \
          change requests were declined and unused invitations withdrawn: make them again if needed"
     );
     let clearings = (bank.network().definition().banks.len() > 1).then(|| {
@@ -148,9 +150,34 @@ pub(super) fn checklist(bank: &Bank, settings: &Settings, lost: Lost) -> Vec<Tas
     all.into_iter().flatten().map(Task::manual).collect()
 }
 
-/// Declines pending change requests and withdraws unused invitations. A database restored from
-/// backup may show them as open although they were declined or used since.
+/// Voids the quotes of books that may lack their last changes after the Unix time `until`, and
+/// lists what staff must check.
+pub(super) fn after_unconfirmed_restore(
+    db: &dyn Database,
+    settings: &Settings,
+    until: u64,
+) -> Result<(), StoreError> {
+    let since = show_moment(until);
+    let money = format!(
+        "Compare the slips after {since} with the books, and enter again the cash, transfers and \
+         decisions that they lack"
+    );
+    let rails = settings.has_rails().then(|| {
+        format!("Run `rail reconcile` for each day since {since}: a provider may have paid out money that the books still show")
+    });
+    void_quotes(db)?;
+    save(db, &Vec::from_iter([money].into_iter().chain(rails).map(Task::manual)))
+}
+
+/// A quote that the lost books had paid would be paid again.
+fn void_quotes(db: &dyn Database) -> Result<(), StoreError> {
+    if_migrated(db.change(&[QUOTES.forgetting_before(&[u8::MAX; 17])])).map(drop)
+}
+
+/// Declines pending change requests, withdraws unused invitations and voids quotes. A database
+/// restored from backup may show them as open although they were declined or used since.
 pub(super) fn cancel_pending(db: &dyn Database, now: u64) -> Result<(), StoreError> {
+    void_quotes(db)?;
     let reason = "Declined by a restore from backup, which may have lost its decision";
     change_requests::decline_pending(db, "", reason, now)?;
     let mut unused =
@@ -175,10 +202,11 @@ pub fn deferred(db: &dyn Database) -> Result<BTreeSet<[u8; 16]>, StoreError> {
 }
 
 /// The source of a restore.
-#[derive(Clone, Copy, Debug, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Method {
     Mirror,
+    Offsite,
     Database,
     Rebuild,
 }

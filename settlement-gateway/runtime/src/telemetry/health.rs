@@ -5,6 +5,7 @@
 //! while a double spend holds up its settlement.
 
 use super::host::HostStats;
+use super::jobs::{JobBoard, PAYMENT_READS};
 use super::mail_signals::MailSignals;
 use super::metrics::{Metrics, Readings};
 use super::renewal_signals::RenewalSignals;
@@ -136,6 +137,7 @@ pub struct Monitor {
     queues: Mutex<Vec<Queue>>,
     pub metrics: Metrics,
     pub writes: WriteHealth,
+    pub jobs: JobBoard,
     pub limits: super::limits::LimitCounts,
     /// Devices whose offline spending allowance the background renewal job should check.
     pub renewals: RenewalSignals,
@@ -151,6 +153,7 @@ pub struct Monitor {
 impl Monitor {
     pub fn new(clock: Clock) -> Self {
         Self {
+            jobs: JobBoard::new(clock.clone()),
             clock,
             started: Instant::now(),
             state: Mutex::default(),
@@ -292,7 +295,11 @@ impl Monitor {
             ("bank_stopped", state.stopped),
         ];
         let failing = failing.into_iter().filter(|(_, is)| *is).map(|(name, _)| name);
-        let failing = failing.chain(refused.into_keys()).collect();
+        let mut failing = Vec::from_iter(failing.chain(refused.into_keys()));
+        // Any other failure would explain this one.
+        if failing.is_empty() && self.jobs.is_failing(PAYMENT_READS) {
+            failing.push(PAYMENT_READS);
+        }
         let tally = &state.tally;
         let counts = EntryStatusCounts {
             accepted: tally.accepted(),
@@ -339,6 +346,7 @@ impl Monitor {
         let guarantees = self.guarantees();
         let unwritten = self.operations_file_error().is_some();
         let clock_doubted = self.lock_state().clock_doubted;
+        self.metrics.set_jobs(self.jobs.list());
         self.metrics.render(&Readings {
             ready: failing.is_empty(),
             stopped,

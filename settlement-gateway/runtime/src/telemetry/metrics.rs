@@ -8,7 +8,7 @@
 use super::host::HostStats;
 use super::write_probe::STORES;
 use hundi_gateway_types::base::format;
-use hundi_gateway_types::dto::status::Mesh;
+use hundi_gateway_types::dto::status::{JobStatus, Mesh};
 use prometheus_client::encoding::text;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -94,6 +94,10 @@ const STALE_DEVICES: MetricSpec =
     MetricSpec("stale_devices", "Devices whose records wait to be signed under a new key");
 const FINDINGS: MetricSpec =
     MetricSpec("doctor_findings", "Problems that each check of `doctor` finds");
+const JOB_SUCCESS: MetricSpec =
+    MetricSpec("job_last_success_seconds", "Unix time of a background job's last success, or 0");
+const JOB_FAILING: MetricSpec =
+    MetricSpec("job_failing", "1 if a background job's last attempt failed or does not end");
 const EXPIRING_KEYS: MetricSpec =
     MetricSpec("expiring_api_keys", "API keys of the bank that expire soon");
 const ALERTS: MetricSpec =
@@ -142,6 +146,8 @@ pub struct Metrics {
     stale_devices: Gauge,
     expiring_keys: Gauge,
     findings: Family<OneLabel<&'static str>, Gauge>,
+    job_success: Family<OneLabel<String>, Gauge>,
+    job_failing: Family<OneLabel<String>, Gauge>,
     alerts: Gauge,
     limits: Family<OneLabel<String>, Counter>,
     peers: Family<OneLabel<&'static str>, Gauge>,
@@ -231,6 +237,8 @@ impl Metrics {
             stale_devices: register(&mut registry, &STALE_DEVICES, Gauge::default()),
             expiring_keys: register(&mut registry, &EXPIRING_KEYS, Gauge::default()),
             findings: register(&mut registry, &FINDINGS, Family::default()),
+            job_success: register(&mut registry, &JOB_SUCCESS, Family::default()),
+            job_failing: register(&mut registry, &JOB_FAILING, Family::default()),
             alerts: register(&mut registry, &ALERTS, Gauge::default()),
             limits: register(&mut registry, &LIMITS, Family::default()),
             peers: register(&mut registry, &PEERS, Family::default()),
@@ -305,6 +313,14 @@ impl Metrics {
 
     pub fn set_findings(&self, check: &'static str, count: usize) {
         self.findings.get_or_create(&[("check", check)]).set(clamped(count as u64));
+    }
+
+    pub(super) fn set_jobs(&self, jobs: Vec<JobStatus>) {
+        for JobStatus { name, last_success, error, .. } in jobs {
+            let label = [("name", name)];
+            self.job_success.get_or_create(&label).set(clamped(last_success.unwrap_or(0)));
+            self.job_failing.get_or_create(&label).set(error.is_some().into());
+        }
     }
 
     pub fn set_expiring_keys(&self, count: usize) {
@@ -420,6 +436,13 @@ mod tests {
         let down = vec![("books".to_owned(), false)];
         metrics.set_member_error(2, false);
         metrics.set_findings("backups", 0);
+        let name = "mail".to_owned();
+        metrics.set_jobs(vec![JobStatus {
+            name,
+            last_success: None,
+            error: None,
+            is_overdue: false,
+        }]);
         metrics.set_rails(RailReadings {
             down,
             low_balances: vec![("vtpass".to_owned(), "NGN".to_owned(), false)],

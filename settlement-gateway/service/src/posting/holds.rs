@@ -9,6 +9,7 @@ use super::order_log::is_order;
 use super::transfer;
 use crate::command::{Call, Command, NoParams, act, find_page};
 use crate::error::Problem;
+use crate::jobs::Job;
 use crate::paging::{Page, Paged, bad_cursor, paged};
 use crate::{Service, parse};
 use hundi_api::customer::MoneyRequestState;
@@ -29,7 +30,6 @@ use hundi_journal::input::Input;
 use serde::de::IgnoredAny;
 use std::collections::BTreeMap;
 use std::ops::Bound;
-use std::sync::Arc;
 use std::time::Duration;
 
 pub fn commands() -> Vec<Command> {
@@ -350,13 +350,8 @@ pub(crate) async fn expire(app: &Service) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Checks for overdue holds every second until shutdown, so that their funds are returned without
-/// waiting for the ledger's slower periodic timer.
-pub async fn run(app: Arc<Service>) {
-    loop {
-        tokio::time::sleep(EXPIRE_EVERY).await;
-        if let Err(problem) = expire(&app).await {
-            tracing::debug!(?problem, "failed to expire holds; will retry");
-        }
-    }
+/// Checks for overdue holds every second, so that their funds are returned without waiting for the
+/// ledger's slower periodic timer.
+pub fn job() -> Job {
+    Job::new("hold_expiry", EXPIRE_EVERY, |app| Box::pin(expire(app))).delayed()
 }

@@ -3,6 +3,7 @@
 
 use crate::error::Problem;
 use crate::idempotency::replay;
+use crate::jobs::Job;
 use crate::{Service, run_on_thread};
 use hundi_engine::Control;
 use hundi_gateway_runtime::recovery::named_grants;
@@ -12,7 +13,7 @@ use hundi_journal::transaction::Key;
 use hundi_ledger::id::{AuthorId, PublicKey, Serial};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::sync::Notify;
 
 /// The interval between looks for erasures that another gateway, or a failure, has left unpurged.
@@ -87,21 +88,22 @@ async fn purge(app: &Service) {
     }
 }
 
-/// Removes erased customers from a database server's files, until shutdown.
-pub async fn run_purges(app: Arc<Service>) {
-    let state = app.domain::<Purges>();
-    while app.journal.is_shared() {
-        let (db, begun) = (Arc::clone(&app.db), Instant::now());
-        let done = run_on_thread(move |is_wanted| db.purge_erased(is_wanted)).await;
-        let failure =
-            done.map_or_else(|it| Some(it.to_dto().detail), |it| it.err().map(|it| it.to_string()));
-        failure
-            .iter()
-            .for_each(|error| tracing::warn!(error, "cannot purge erased data; will retry"));
-        *state.failure.lock().unwrap_or_else(PoisonError::into_inner) = failure;
-        tokio::time::sleep(begun.elapsed() * PURGE_REST_FACTOR).await;
-        _ = tokio::time::timeout(PURGE_CHECK_EVERY, state.is_due.notified()).await;
-    }
+/// Removes erased customers from a database server's files.
+pub fn job() -> Job {
+    Job::new("erasure_purge", PURGE_CHECK_EVERY, |app| Box::pin(purge_server(app)))
+        .resting(PURGE_REST_FACTOR, Duration::ZERO..=Duration::MAX)
+        .woken_by(|app| &app.domain::<Purges>().is_due)
+        .long()
+        .only_if(|app| app.journal.is_shared())
+}
+
+async fn purge_server(app: &Service) -> Result<(), Problem> {
+    let db = Arc::clone(&app.db);
+    let failure = run_on_thread(move |is_wanted| db.purge_erased(is_wanted)).await?;
+    let failure = failure.err().map(|it| it.to_string());
+    let mut last = app.domain::<Purges>().failure.lock().unwrap_or_else(PoisonError::into_inner);
+    last.clone_from(&failure);
+    failure.map_or(Ok(()), |why| Err(Problem::internal(why)))
 }
 
 /// Returns why this gateway's last purge failed, if it did.

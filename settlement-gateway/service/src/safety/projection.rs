@@ -8,10 +8,13 @@ use super::erasure;
 use super::recovery_records::{self, Fact};
 use crate::Service;
 use crate::error::Problem;
+use crate::jobs::Job;
+use hundi_gateway_runtime::bank::follower::Follower;
 use hundi_gateway_runtime::bank::handle::AskBankError;
 use hundi_gateway_storage::db::cash_debts;
 use hundi_gateway_storage::db::feed::Notice;
 use hundi_gateway_storage::db::projection::{self, Cursor, VERSIONS, Version};
+use hundi_gateway_storage::db::risk::RuleChange;
 use hundi_gateway_storage::db::rows::SqlStatement;
 use hundi_gateway_storage::db::{Database, external, holds, orders, payments};
 use hundi_gateway_storage::journal::StoreError;
@@ -22,7 +25,6 @@ use hundi_journal::past::Topic;
 use hundi_ledger::id::BankNumber;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::sync::Mutex;
 
@@ -32,22 +34,21 @@ const BATCH_EVENTS_MAX: usize = 1_000;
 /// remain after a journal reload, or if a gateway crashes just after writing them.
 const CATCH_UP_EVERY: Duration = Duration::from_secs(1);
 
-/// Caches the last journal position applied to the database (cursor), once verified to exist in the
-/// journal. The number counts journal reloads from storage at that time: a further reload
-/// invalidates the cache. Locked while events are applied.
+/// The last journal position applied to the database (cursor), once verified to exist in the
+/// journal. Locked while events are applied.
 #[derive(Debug, Default)]
-pub struct Projection(Mutex<Option<(Cursor, u64)>>);
+pub struct Projection(Mutex<Follower<Cursor>>);
 
 /// Waits until the database reflects every journal event committed before the call.
 pub async fn catch_up(app: &Service) -> Result<(), Problem> {
-    let mut verified = app.projection.0.lock().await;
+    let mut follower = app.projection.0.lock().await;
     let mut target = None;
-    let reached = loop {
-        let reloads = app.monitor.reloads.load(Ordering::SeqCst);
+    loop {
+        let verified = follower.resume(&app.monitor);
         // Read the database's cursor before the journal's last event. In the other order, another
         // gateway could advance the cursor in between, making it appear to be ahead of the journal.
         let from = app.with_db(projection::cursor).await?;
-        let is_verified = *verified == Some((from, reloads));
+        let is_verified = *verified == Some(from);
         let behind = app.bank.ask(move |bank| {
             let last = bank.last_projected();
             (!is_verified || last != from.event).then(|| (last, bank.past().clone()))
@@ -74,12 +75,11 @@ pub async fn catch_up(app: &Service) -> Result<(), Problem> {
             app.monitor.new_events.notify_one();
         }
         if is_committed && (is_end || batch.to.event >= target) {
-            break (batch.to, reloads);
+            erasure::finish_erasures(app).await?;
+            *verified = Some(batch.to);
+            return Ok(());
         }
-    };
-    erasure::finish_erasures(app).await?;
-    *verified = Some(reached);
-    Ok(())
+    }
 }
 
 /// Runs `query` once the database reflects every journal event committed before the call.
@@ -110,16 +110,16 @@ pub async fn start(app: &Service) -> Result<(), StoreError> {
     })
 }
 
-/// Periodically writes the recovery records that were queued while the journal was full, applies
-/// new journal events to the database, and purges erased rows. Runs until shutdown.
-pub async fn run(app: Arc<Service>) {
-    loop {
-        if let Err(problem) = recovery_records::flush_outbox(&app).await.and(catch_up(&app).await) {
-            tracing::debug!(?problem, "the database has not caught up with the journal");
-        }
-        erasure::purge_if_due(&app).await;
-        tokio::time::sleep(CATCH_UP_EVERY).await;
-    }
+/// Writes the recovery records that were queued while the journal was full, applies new journal
+/// events to the database, and purges erased rows.
+pub fn job() -> Job {
+    Job::new("projection", CATCH_UP_EVERY, |app| {
+        Box::pin(async {
+            let caught_up = recovery_records::flush_outbox(app).await.and(catch_up(app).await);
+            erasure::purge_if_due(app).await;
+            caught_up
+        })
+    })
 }
 
 fn cursor_at(event: &Event) -> Cursor {
@@ -167,7 +167,11 @@ impl Batch {
         for event in events {
             match &event.change {
                 Change::Noted { fact: stored } => {
-                    if let Some(fact) = Fact::decode(stored) {
+                    if let Some(mut fact) = Fact::decode(stored) {
+                        // A rebuild numbers the events anew.
+                        if let Fact::Rule(RuleChange { after: Some(after), .. }) = &mut fact {
+                            *after = event.number.min(*after);
+                        }
                         let must_commit = fact.reads_projection() && !self.statements.is_empty();
                         if must_commit && !self.commit(db, &mut from)? {
                             return Ok(false);

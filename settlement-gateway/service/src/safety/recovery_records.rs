@@ -15,6 +15,7 @@ use hundi_gateway_storage::db::cash_debts::DeferredCorrection;
 use hundi_gateway_storage::db::compat::Token;
 use hundi_gateway_storage::db::core_links::CoreLink;
 use hundi_gateway_storage::db::delegate_keys::DelegateKey;
+use hundi_gateway_storage::db::limit_decisions::LimitDecision;
 use hundi_gateway_storage::db::mandate_log;
 use hundi_gateway_storage::db::orders::offline::Terminal;
 use hundi_gateway_storage::db::payments::RefundKey;
@@ -23,6 +24,7 @@ use hundi_gateway_storage::db::rails::{AcceptedRate, Component};
 use hundi_gateway_storage::db::recovery_codes::{CoolingOff, RecoveryCode};
 use hundi_gateway_storage::db::remittances::Remittance;
 use hundi_gateway_storage::db::revocations::Credential;
+use hundi_gateway_storage::db::risk::RuleChange;
 use hundi_gateway_storage::db::{Database, external, orders, staff};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::id::{AliasId, ExternalPaymentId, PaymentLinkId};
@@ -231,6 +233,10 @@ pub enum Fact {
     Claimed {
         by: [u8; 16],
     },
+    /// A device's offline limit was set or cancelled.
+    Limit(LimitDecision),
+    /// A fraud rule was changed.
+    Rule(RuleChange),
 }
 
 /// The assignment of an account to a customer login.
@@ -284,6 +290,8 @@ impl Fact {
             Self::CoreLink(link) => ("core link", link.key()),
             Self::RateAccepted(rate) => ("rate", rate.key()),
             Self::RecoveryCode(code) => ("recovery code", code.device.to_vec()),
+            Self::Limit(decision) => ("limit", decision.device.0.to_vec()),
+            Self::Rule(rule) => ("rule", rule.name.clone().into_bytes()),
             Self::Closed { .. }
             | Self::External(_)
             | Self::Booked(_)
@@ -345,6 +353,7 @@ impl Fact {
             | Self::ConsentEnded { .. }
             | Self::RecoveryCode(_)
             | Self::CoolingOff(_)
+            | Self::Rule(_)
             | Self::Toggled { .. } => true,
             Self::Till(_)
             | Self::TillExplained { .. }
@@ -372,6 +381,7 @@ impl Fact {
             | Self::CoreLink(_)
             | Self::PullCounted { .. }
             | Self::Claimed { .. }
+            | Self::Limit(_)
             | Self::External(_) => false,
         }
     }
@@ -508,6 +518,8 @@ mod tests {
     use super::*;
     use hundi_gateway_types::dto::customer_details::PausedBy;
     use hundi_journal::fact::DATA_BYTES_MAX;
+    use hundi_ledger::id::PublicKey;
+    use hundi_ledger::money::Amount;
 
     #[test]
     fn encoded_variant_tags_are_stable_and_unknown_kinds_skipped() {
@@ -528,6 +540,9 @@ mod tests {
         let terminal = Terminal { account: [1; 16], sealing: [2; 32] };
         let noted = Fact::Terminal(terminal).encode([1; 16], 2);
         assert_eq!([&noted, &stored].map(Terminal::from_fact), [Some(terminal), None]);
+        let (device, limit) = (PublicKey([3; 32]), Amount::ZERO);
+        let decision = LimitDecision { device, limit, is_scored: false, since: 4, is_named: None };
+        assert_eq!(LimitDecision::of(&Fact::Limit(decision).encode([1; 16], 2)), Some(decision));
         for kind in [255, 256 + 15] {
             assert_eq!(Fact::decode(&StoredFact { kind, ..stored.clone() }), None);
         }

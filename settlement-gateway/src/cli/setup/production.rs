@@ -2,14 +2,16 @@
 
 use super::spares::{self, SPARE_BANKS_MAX, SpareArgs};
 use super::{check_mirror, create, failure};
-use crate::cli::run::flag_setting;
+use crate::cli::run::{SettingsArgs, flag_setting};
 use anyhow::{Context, anyhow, bail};
 use axum::http::Uri;
 use clap::Args;
+use hundi_gateway_runtime::config::offsite::Address;
 use hundi_gateway_runtime::config::settings::Settings;
 use hundi_gateway_runtime::keys::hsm::TokenLocation;
 use hundi_gateway_runtime::keys::{self, KeyLocations, Membership, certificates};
-use hundi_gateway_runtime::recovery::encrypted;
+use hundi_gateway_runtime::recovery::encrypted::{self, Identities};
+use hundi_gateway_runtime::recovery::offsite::{Store, save_credentials};
 use hundi_gateway_runtime::telemetry::stalls;
 use hundi_ledger::id::BankNumber;
 use hundi_node::command_line::{Failure, Report, paragraph, tell};
@@ -52,6 +54,10 @@ pub(crate) struct SetupArgs {
     /// Folder on another disk, for the mirror, the operations file and the backups.
     #[arg(long, value_name = "DIR")]
     second_disk: PathBuf,
+    /// Where to keep a copy in another building: s3://BUCKET/PREFIX, https://HOST/BUCKET/PREFIX, or
+    /// a mounted folder. A bucket's credentials are read from the AWS variables.
+    #[arg(long, value_name = "ADDRESS", value_parser = parse_offsite)]
+    offsite: Option<Address>,
     /// Folder on a removable drive, for the root keys and the key of the backups.
     #[arg(long, value_name = "DIR")]
     offline_keys: PathBuf,
@@ -97,9 +103,23 @@ fn parse_url(text: &str) -> Result<Site, &'static str> {
     )
 }
 
+/// Like the setting, but a folder's path may be relative.
+pub(crate) fn parse_offsite(text: &str) -> Result<Address, &'static str> {
+    match std::path::absolute(text) {
+        Ok(folder) if !text.contains("://") => Ok(Address::Folder(folder)),
+        _ => text.parse(),
+    }
+}
+
 pub(crate) fn execute(dir: &Path, args: SetupArgs) -> Result<Report, Failure> {
     let home = create(&std::path::absolute(dir).map_err(Failure::usage)?)?;
     let [second, offline] = check_folders(&home, &args).map_err(Failure::usage)?;
+    if let Some(address) = &args.offsite {
+        SettingsArgs::from_environment().load_settings(&home, Vec::new())?.0.install_proxy();
+        let probed = Store::open(address, home.dir()).and_then(|it| it.probe());
+        probed.map_err(|error| Failure::usage(anyhow!("cannot use {address}: {error}")))?;
+        save_credentials(&home, address)?;
+    }
     let settings = settings(&home, &args, [&second, &offline])?;
     let token = args.pkcs11.zip(args.token).map(|(module, token)| TokenLocation { module, token });
     if token.is_some() {
@@ -127,6 +147,8 @@ pub(crate) fn execute(dir: &Path, args: SetupArgs) -> Result<Report, Failure> {
         fs::remove_file(path).map_err(Failure::lacks)?;
     }
 
+    encrypted::name_network(&offline.join(BACKUP_KEY), made.network.id())
+        .map_err(Failure::lacks)?;
     let owner = format!("This folder belongs to the bank of the network {}.\n", made.network.id());
     for folder in [&second, &offline] {
         fs::write(folder.join(OWNER), &owner).map_err(Failure::lacks)?;
@@ -136,22 +158,28 @@ pub(crate) fn execute(dir: &Path, args: SetupArgs) -> Result<Report, Failure> {
     let mut add = |label, text: String| shown += &paragraph(label, &text);
     add("settings     ", home.dir().join(keys::SETTINGS_FILE).display().to_string());
     add("proxy        ", format!("install Caddyfile or nginx.conf from {}", home.dir().display()));
-    add(
-        "second disk  ",
-        format!(
-            "{} gets the mirror and a daily backup. Also copy its `backups` to another building",
-            second.display()
+    add("second disk  ", format!("{} gets the mirror and a daily backup", second.display()));
+    match &args.offsite {
+        Some(address) => {
+            add("off-site     ", format!("{address} gets every change within seconds"))
+        }
+        None => add(
+            "WARNING      ",
+            "one fire or theft would take the books and every copy: set `offsite`".to_owned(),
         ),
-    );
+    }
     add(
         "KEEP OFFLINE ",
         format!(
-            "{} has the root keys, and the only key to the scheduled backups. Copy it to a second drive, unplug both, and lock them away",
+            "{} has the root keys, and the only key to the scheduled backups and the off-site copy. Copy it to a second drive, unplug both, and lock them away",
             offline.display()
         ),
     );
     let disk = |path: &Path| path.metadata().map(|it| it.dev()).ok();
-    for folder in [&second, &offline].into_iter().filter(|it| disk(it) == disk(home.dir())) {
+    let far = if let Some(Address::Folder(folder)) = &args.offsite { Some(folder) } else { None };
+    for folder in
+        [&second, &offline].into_iter().chain(far).filter(|it| disk(it) == disk(home.dir()))
+    {
         add("WARNING      ", format!("{} is on the same disk as the books", folder.display()));
     }
     if args.trial {
@@ -211,7 +239,12 @@ fn settings(
         )));
     }
     let path = |it: PathBuf| it.display().to_string();
-    let all = [
+    let key = offline.join(BACKUP_KEY);
+    let recipient = encrypted::make_identity(&key).map_err(Failure::usage)?;
+    Identities::read(&key)
+        .map_err(Failure::usage)?
+        .prove(home, std::slice::from_ref(&recipient))?;
+    let mut all = vec![
         if args.trial {
             ("profile", "demo".into())
         } else {
@@ -227,15 +260,14 @@ fn settings(
         ("mirror", check_mirror(&second.join("mirror.sqlite"))?),
         ("operations_file", path(second.join("operations"))),
         ("backup_dir", path(second.join("backups"))),
-        (
-            "backup_recipients",
-            encrypted::make_identity(&offline.join(BACKUP_KEY)).map_err(Failure::usage)?,
-        ),
+        ("backup_recipients", recipient),
     ];
+    all.extend(args.offsite.as_ref().map(|address| ("offsite", address.to_string())));
     let given = all.iter().map(|(key, text)| flag_setting("an option", key, text.clone()));
     Settings::gather(given.collect()).map_err(Failure::usage)?;
     // A JSON string is also a TOML string.
-    let lines = String::from_iter(all.map(|(key, text)| format!("{key} = {}\n", json!(text))));
+    let lines =
+        String::from_iter(all.iter().map(|(key, text)| format!("{key} = {}\n", json!(text))));
     Ok(format!("# /usr/share/hundi-gateway/gateway.toml explains every setting.\n{lines}"))
 }
 

@@ -5,13 +5,12 @@ use super::PublicState;
 use super::account::authenticate_upload;
 use axum::body::Bytes;
 use axum::extract::{FromRequest, Request, State};
-use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::Job;
 use hundi_gateway_storage::db::group_board::{self, AccountBoard, GROUPS_MAX};
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_ledger::codec;
 use hundi_node::engine::board::{Board, Question};
-use std::sync::Arc;
 use std::time::Duration;
 
 /// Interval between purges of the stored data of inactive expense-sharing groups.
@@ -40,13 +39,9 @@ pub(super) async fn exchange_parcels(
     Ok(codec::encode(&answer.await?.ok_or_else(full)?))
 }
 
-/// Periodically deletes the stored data of inactive expense-sharing groups, until the gateway
-/// stops.
-pub(crate) async fn purge_group_board(app: Arc<Service>) {
-    loop {
-        if let Err(problem) = app.with_db_at(|db, now| group_board::delete_expired(db, now)).await {
-            tracing::debug!(?problem, "failed to purge expired group parcels");
-        }
-        tokio::time::sleep(PURGE_INTERVAL).await;
-    }
+/// Deletes the stored data of inactive expense-sharing groups.
+pub(crate) fn purge_group_board() -> Job {
+    Job::new("group_board", PURGE_INTERVAL, |app| {
+        Box::pin(app.with_db_at(|db, now| group_board::delete_expired(db, now)))
+    })
 }

@@ -9,7 +9,7 @@
 
 use super::rows::{SqlStatement, Value, select_all};
 use super::sql::{RowTable, Table};
-use super::{Database, if_migrated};
+use super::{Database, damaged, if_migrated};
 use crate::journal::StoreError;
 use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
 use serde::Serialize;
@@ -82,18 +82,25 @@ fn select_page(
 #[derive(Debug)]
 pub struct Collection<T> {
     kind: &'static str,
+    skips_damaged: bool,
     holds: PhantomData<fn() -> T>,
 }
 
 impl<T: Serialize + DeserializeOwned + PartialEq> Collection<T> {
     /// Declares a collection. `kind` is stored with every record and must never change.
     pub const fn of(kind: &'static str) -> Self {
-        Self { kind, holds: PhantomData }
+        Self { kind, skips_damaged: false, holds: PhantomData }
+    }
+
+    /// Like [`Collection::of`], for independent items of work. Lists leave out a damaged record
+    /// instead of failing, so it must not hold anything that protects money.
+    pub const fn of_work(kind: &'static str) -> Self {
+        Self { kind, skips_damaged: true, holds: PhantomData }
     }
 
     /// Returns the record with this id.
     pub fn get(&self, db: &dyn Database, id: &[u8]) -> Result<Option<T>, StoreError> {
-        self.text(db, id)?.map(|text| self.read(&text)).transpose()
+        self.text(db, id)?.map(|text| self.read(db, &text)).transpose()
     }
 
     /// Lists the records whose secondary key (usually an account) is `about`, in id order.
@@ -141,7 +148,7 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Collection<T> {
 
     /// Decodes the records whose bodies `query` selects.
     fn records(&self, db: &dyn Database, query: &SqlStatement) -> Result<Vec<T>, StoreError> {
-        select_bodies(db, query)?.iter().map(|text| self.read(text)).collect()
+        select_bodies(db, query)?.iter().filter_map(|text| self.listed(db, text)).collect()
     }
 
     /// Lists the ids of the records whose secondary key is `about`.
@@ -153,7 +160,15 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Collection<T> {
 
     /// Returns the page of records after `id`, with their ids.
     pub fn after(&self, db: &dyn Database, id: &[u8]) -> Result<Vec<(Vec<u8>, T)>, StoreError> {
-        self.page(db, (AFTER, vec![self.kind.into(), Value::Bytes(id.into())]))
+        // A short page means the end, so fill the place of each damaged record.
+        let (mut found, mut next) = (Vec::new(), Some(id.to_vec()));
+        while let Some(id) = next.filter(|_| found.len() < DB_PAGE_ROWS) {
+            let rows = select_page(db, &(AFTER, vec![self.kind.into(), Value::Bytes(id)]))?;
+            next = rows.get(DB_PAGE_ROWS - 1).map(|(id, _)| id.clone());
+            found.extend(self.decode_page(db, rows)?);
+        }
+        found.truncate(DB_PAGE_ROWS);
+        Ok(found)
     }
 
     /// Returns the first `limit` records after `id` that `keep` accepts.
@@ -218,7 +233,16 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Collection<T> {
         db: &dyn Database,
         query: SqlStatement,
     ) -> Result<Vec<(Vec<u8>, T)>, StoreError> {
-        select_page(db, &query)?.into_iter().map(|(id, text)| Ok((id, self.read(&text)?))).collect()
+        self.decode_page(db, select_page(db, &query)?)
+    }
+
+    fn decode_page(
+        &self,
+        db: &dyn Database,
+        rows: Vec<(Vec<u8>, String)>,
+    ) -> Result<Vec<(Vec<u8>, T)>, StoreError> {
+        let row = |(id, text): (_, String)| Some(self.listed(db, &text)?.map(|it| (id, it)));
+        rows.into_iter().filter_map(row).collect()
     }
 
     /// Returns all records after `id`, with their ids.
@@ -302,7 +326,7 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Collection<T> {
         to: &T,
     ) -> Result<bool, StoreError> {
         let Some(text) = self.text(db, id)? else { return Ok(false) };
-        if self.read(&text)? != *from {
+        if self.read(db, &text)? != *from {
             return Ok(false);
         }
         let mut body = self.write(to)?;
@@ -351,8 +375,16 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Collection<T> {
         Ok(select_bodies(db, &one)?.pop())
     }
 
-    pub(super) fn read(&self, text: &str) -> Result<T, StoreError> {
-        serde_json::from_str(text).map_err(|error| self.damaged(&error))
+    pub(super) fn read(&self, db: &dyn Database, text: &str) -> Result<T, StoreError> {
+        serde_json::from_str(text).map_err(|error| {
+            damaged::note(db, self.kind, text);
+            self.damaged(&error)
+        })
+    }
+
+    /// Decodes a record of a list. Returns `None` if the list leaves it out.
+    pub(super) fn listed(&self, db: &dyn Database, text: &str) -> Option<Result<T, StoreError>> {
+        Some(self.read(db, text)).filter(|it| it.is_ok() || !self.skips_damaged)
     }
 
     pub(super) fn write(&self, record: &T) -> Result<Json, StoreError> {

@@ -15,7 +15,7 @@ pub const LINKS: Collection<CoreLink> = Collection::of("core link");
 /// Keyed like `LINKS`.
 pub const PASSBOOKS: Collection<Passbook> = Collection::of("core passbook");
 /// Nightly sweeps, keyed by account.
-pub const SWEEPS: Collection<Sweep> = Collection::of("savings sweep");
+pub const SWEEPS: Collection<Sweep> = Collection::of_work("savings sweep");
 
 /// The owner of a savings account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]

@@ -8,7 +8,7 @@ use crate::journal::StoreError;
 use hundi_journal::hold::{HoldTerms, Purpose};
 use serde::{Deserialize, Serialize};
 
-const DEADLINES: Collection<Deadline> = Collection::of("deadline");
+const DEADLINES: Collection<Deadline> = Collection::of_work("deadline");
 const DUE: &str =
     "SELECT body FROM drawer WHERE kind = 'deadline' AND id > $1 AND id < $2 ORDER BY id LIMIT 100";
 const NOTIFY: &str = "INSERT INTO drawer (kind, id, about, body) SELECT $1, $2, $3, $4 \
@@ -83,7 +83,7 @@ pub fn due(
         row.text()
     })?
     .into_iter()
-    .map(|text| DEADLINES.read(&text))
+    .filter_map(|text| DEADLINES.listed(db, &text))
     .collect()
 }
 

@@ -167,7 +167,7 @@ pub fn head(db: &dyn Database) -> Result<(Head, String), StoreError> {
     loop {
         let text = select_one(db, &(HEAD_TEXT, Vec::new()), |mut row| row.text())?;
         if let Some(text) = text {
-            return Ok((HEAD.read(&text)?, text));
+            return Ok((HEAD.read(db, &text)?, text));
         }
         db.change(&[HEAD.adding(&[0], None, &Head::default())?])?;
     }

@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 
 /// API keys and webhooks are keyed by id and indexed by the customer who created them.
 pub const KEYS: Collection<StoredApiKey> = Collection::of("program key");
-pub const WEBHOOKS: Collection<StoredWebhook> = Collection::of("webhook");
+pub const WEBHOOKS: Collection<StoredWebhook> = Collection::of_work("webhook");
 
 /// IDs of new webhooks, keyed by a hash of their settings, so that concurrent identical requests
 /// create only one. The ID itself is random, because removing a webhook revokes its ID permanently.

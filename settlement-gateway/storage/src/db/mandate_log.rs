@@ -122,7 +122,7 @@ pub fn recent(db: &dyn Database, mandate: &Mandate) -> Result<Vec<Entry>, StoreE
     let range = vec![mandate.id.0.into(), Value::Bytes(key(&mandate.id, 0, [u8::MAX; 16]))];
     select_all(db, &(RECENT, range), |mut row| row.text())?
         .into_iter()
-        .map(|text| LOG.read(&text))
+        .map(|text| LOG.read(db, &text))
         .collect()
 }
 

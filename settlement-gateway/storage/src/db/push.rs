@@ -4,7 +4,7 @@ use super::collections::Collection;
 use serde::{Deserialize, Serialize};
 
 /// Push subscriptions, keyed by device key and indexed by account.
-pub const WALLETS: Collection<Wallet> = Collection::of("push");
+pub const WALLETS: Collection<Wallet> = Collection::of_work("push");
 /// The bank's Web Push signing key and delivery progress: a single record under [`SINGLETON_ID`],
 /// created on first use by a wallet.
 pub const SENDER: Collection<Sender> = Collection::of("push sender");

@@ -5,6 +5,7 @@ use super::feed::Notice;
 use super::rows::SqlStatement;
 use super::{Database, InvitationId};
 use crate::journal::StoreError;
+use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
 use hundi_gateway_types::dto::risk::{self as dto, Model, ReviewCause, ReviewedPayment, State};
 use hundi_journal::account::CustomerId;
@@ -33,7 +34,7 @@ const WATCHED: &[u8] = b"watched";
 const PLACES: Collection<Place> = Collection::of("place");
 /// Devices whose offline spending limit follows the customer's risk score, keyed by device and
 /// indexed by account.
-pub const SCORED_DEVICES: Collection<ScoredDevice> = Collection::of("by score");
+pub const SCORED_DEVICES: Collection<ScoredDevice> = Collection::of_work("by score");
 /// Enrolment invitations whose device gets an offline spending limit that follows the customer's
 /// risk score, keyed by invitation id.
 pub(super) const INVITED: Collection<bool> = Collection::of("invited by score");
@@ -42,7 +43,7 @@ pub(super) const INVITED: Collection<bool> = Collection::of("invited by score");
 const SCORE_REVIEWS: Collection<Review> = Collection::of("mark");
 const HELD: Collection<Review> = Collection::of("held payment");
 /// Index of all reviews that are still open, including those of held payments.
-pub const OPEN: Collection<OpenReview> = Collection::of("open review");
+pub const OPEN: Collection<OpenReview> = Collection::of_work("open review");
 
 /// A risk rule for screening payments. `after` is the number of the last journal event before the
 /// rule was enabled; only later payments are screened.
@@ -53,6 +54,35 @@ pub struct StoredRule {
     /// Whether staff have never chosen the rule's amount, so that each currency's default applies.
     #[serde(default)]
     pub has_default_amount: bool,
+}
+
+/// A change of a fraud rule, as the journal records it.
+#[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub struct RuleChange {
+    pub name: String,
+    /// [`StoredRule::after`], or `None` for a flow rule.
+    pub after: Option<u64>,
+    /// The stored form, in JSON.
+    body: String,
+}
+
+impl RuleChange {
+    pub fn of_rule(set: &StoredRule) -> Self {
+        let (name, body) = (set.rule.name().to_owned(), json!(set).to_string());
+        Self { name, after: Some(set.after), body }
+    }
+
+    pub fn of_flow_rule(set: &FlowRule) -> Self {
+        Self { name: set.rule.name().to_owned(), after: None, body: json!(set).to_string() }
+    }
+
+    pub fn store_stmts(&self) -> Result<Vec<SqlStatement>, StoreError> {
+        let mut body: Value =
+            serde_json::from_str(&self.body).map_err(|_| StoreError::invalid_row("fraud rule"))?;
+        self.after.inspect(|after| body["after"] = json!(after));
+        let rules = if self.after.is_some() { &RULES } else { &FLOW_RULES };
+        put(rules, (self.name.as_bytes(), None), Some(&body))
+    }
 }
 
 /// A device whose offline spending limit follows the customer's risk score. The current limit is
@@ -135,16 +165,8 @@ pub fn rules(db: &dyn Database) -> Result<Vec<StoredRule>, StoreError> {
     Ok(RULES.all(db)?.into_iter().filter_map(|it| serde_json::from_value(it).ok()).collect())
 }
 
-pub fn set_rule(db: &dyn Database, set: &StoredRule) -> Result<(), StoreError> {
-    db.change(&put(&RULES, (set.rule.name().as_bytes(), None), Some(&json!(set)))?).map(drop)
-}
-
 pub fn flow_rules(db: &dyn Database) -> Result<Vec<FlowRule>, StoreError> {
     Ok(FLOW_RULES.all(db)?.into_iter().filter_map(|it| serde_json::from_value(it).ok()).collect())
-}
-
-pub fn set_flow_rule(db: &dyn Database, set: &FlowRule) -> Result<(), StoreError> {
-    db.change(&put(&FLOW_RULES, (set.rule.name().as_bytes(), None), Some(&json!(set)))?).map(drop)
 }
 
 pub fn has_enabled_rule(db: &dyn Database) -> Result<bool, StoreError> {

@@ -1,8 +1,10 @@
 //! SQLite backend of the customer database.
 
+use super::damaged::DamagedRows;
 use super::rows::{Columns, PAGE_ROWS, Rows, SqlStatement, Value, VisitPage};
 use super::{Database, migrations};
 use crate::journal::StoreError;
+use crate::mirror::outbox::Outbox;
 use crate::mirror::{Mirror, Position};
 use hundi_node_runtime::home::HomeError;
 use rusqlite::types::{Null, ValueRef};
@@ -26,6 +28,7 @@ pub struct Sqlite {
     path: PathBuf,
     connection: Arc<Mutex<Connection>>,
     mirror: Option<Arc<Mirror>>,
+    damaged: DamagedRows,
 }
 
 // Compile-time check that `Sqlite` stays unwind-safe, because auto traits are part of the public
@@ -49,7 +52,12 @@ impl Sqlite {
         });
         let connection = opened.map_err(|error| store_error(path, &error))?;
         let connection = Arc::new(Mutex::new(connection));
-        let db = Self { path: path.to_owned(), connection, mirror: None };
+        let db = Self {
+            path: path.to_owned(),
+            connection,
+            mirror: None,
+            damaged: DamagedRows::default(),
+        };
         db.migrate()?;
         Ok(db)
     }
@@ -230,6 +238,14 @@ impl Database for Sqlite {
     fn purge_deleted(&self) -> Result<bool, StoreError> {
         let is_purged = self.map_error(truncate_log(&self.connection()))?;
         Ok(self.mirror.as_deref().map_or(Ok(true), Mirror::truncate_log)? && is_purged)
+    }
+
+    fn outbox(&self) -> Option<Outbox> {
+        self.mirror.clone().map(Outbox)
+    }
+
+    fn damaged_rows(&self) -> Option<&DamagedRows> {
+        Some(&self.damaged)
     }
 }
 

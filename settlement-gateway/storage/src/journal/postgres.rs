@@ -32,6 +32,7 @@ use super::{
     AccountRow, JournalStore, LockPhase, LockTimes, Snapshot, StoreError, Unit, Visit,
     decode_account, decode_standing_or_skip, format,
 };
+use crate::db::damaged::DamagedRows;
 use crate::db::rows::{Columns, PAGE_ROWS, Rows};
 use crate::db::sql::{ACCOUNTS, READ_ACCOUNT, ROW_TABLES, TABLES, Table};
 use chunks::unpack;
@@ -99,6 +100,7 @@ pub struct Postgres {
     /// Idle pooled connections. The semaphore below limits how many are in use.
     idle: Mutex<Vec<Session>>,
     permits: Semaphore,
+    damaged: DamagedRows,
     reads_ok: AtomicBool,
 }
 
@@ -204,6 +206,7 @@ impl Postgres {
             connector,
             network,
             idle: Mutex::default(),
+            damaged: DamagedRows::default(),
             permits: Semaphore::new(options.connections.saturating_sub(2).max(1)),
             reads_ok: AtomicBool::new(true),
         })
@@ -225,8 +228,10 @@ impl Postgres {
     ) -> Result<T, StoreError> {
         let until = Instant::now() + self.connector.timeout;
         self.handle.block_on(async {
-            // The semaphore is never closed, so this cannot fail.
-            let _permit = self.permits.acquire().await;
+            let (address, limit) = (&self.connector.address, self.connector.timeout);
+            let _permit = tokio::time::timeout(limit, self.permits.acquire())
+                .await
+                .map_err(|_| PgError::Timeout(limit).into_store_error(address))?;
             loop {
                 match self.with_session(&work).await {
                     Ok(done) => return Ok(done),

@@ -107,6 +107,8 @@ pub struct Extracted {
     path: PathBuf,
     /// Why the mirror is known to lack acknowledged changes.
     pub outdated: Option<&'static str>,
+    /// Whether the mirror's write-ahead log ends within a frame.
+    pub has_torn_log: bool,
 }
 
 /// Copies one snapshot of a mirror to a new journal store and a new database file.
@@ -136,6 +138,7 @@ pub fn extract(
         return Err(MirrorError::conflict(path, why));
     }
     let outdated = mirror.outdated().map_err(failed)?;
+    let has_torn_log = mirror.has_torn_log().map_err(failed)?;
     create_private(db).map_err(|error| unavailable(path, error))?;
     let connection = begin_copy(db, path).map_err(failed)?;
     copy_tables(&connection).map_err(failed)?;
@@ -156,7 +159,7 @@ pub fn extract(
     store.commit(&batch).map_err(StoreError::from)?;
     connection.execute_batch("COMMIT; DETACH source").map_err(failed)?;
     mirror.positions = Positions::of_stores(&store, (db, &connection))?.unwrap_or(mirror.positions);
-    Ok(Extracted { mirror, path: path.to_owned(), outdated })
+    Ok(Extracted { mirror, path: path.to_owned(), outdated, has_torn_log })
 }
 
 impl Extracted {
@@ -178,7 +181,9 @@ impl Extracted {
     /// that wrote the mirror: if it comes back, it can commit nothing more.
     pub fn fence(mut self, journal: &Path, db: &Path) -> Result<(), StoreError> {
         let next = self.branch(journal, db)?;
-        self.mirror.commit(next, |_| Ok(())).map_err(|outage| unavailable(&self.path, outage.cause))
+        // The off-site copy may be ahead of this mirror, and must not be continued from it.
+        let fenced = self.mirror.commit(next, |all, outbox| Ok(outbox.end_series(all)?));
+        fenced.map_err(|outage| unavailable(&self.path, outage.cause))
     }
 }
 

@@ -1,12 +1,14 @@
 //! The mirror's SQLite file: its bookkeeping tables, and the commits of both the journal store and
 //! the customer database.
 
+use super::outbox::{self, Tail};
 use super::position::{self, Position, Positions};
 use super::{BankId, MirrorError, Outage, unavailable};
 use super::{freshness, with_suffix};
 use crate::db::migrations;
 use crate::db::rows::{SqlStatement, Value};
 use crate::db::sqlite;
+use crate::journal::embedded::size;
 use crate::journal::{StoreError, format};
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::codec;
@@ -16,10 +18,11 @@ use std::fs;
 use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// The mirror's own tables, in addition to the customer database's. `mirror_commit` holds each
 /// store's last commit.
-pub(super) const TABLES: [&str; 3] = ["mirror", "mirror_item", "mirror_commit"];
+pub(super) const TABLES: [&str; 4] = ["mirror", "mirror_item", "mirror_commit", outbox::TABLE];
 pub(super) const CREATE: &str = "\
     CREATE TABLE mirror (network BLOB NOT NULL, bank INTEGER NOT NULL, format INTEGER NOT NULL);
     CREATE TABLE mirror_item (subject BLOB NOT NULL, key BLOB NOT NULL, value BLOB NOT NULL, \
@@ -30,12 +33,15 @@ pub(super) const PUT: &str = "INSERT INTO mirror_item (subject, key, value) VALU
 const DELETE: &str = "DELETE FROM mirror_item WHERE subject = ?1 AND key = ?2";
 const GET: &str = "SELECT value FROM mirror_item WHERE subject = ?1 AND key = ?2";
 const SAVE_COMMIT: &str = "INSERT OR REPLACE INTO mirror_commit (store, content) VALUES (?1, ?2)";
-const LAST_COMMIT: &str = "SELECT content FROM mirror_commit WHERE store = ?1";
-const JOURNAL: &str = "journal";
+pub(super) const LAST_COMMIT: &str = "SELECT content FROM mirror_commit WHERE store = ?1";
+pub(super) const JOURNAL: &str = "journal";
 const DATABASE: &str = "database";
 
 const FOREIGN: &str = "this file is truncated or damaged, or is not a mirror: check the setting `mirror`, or move \
                        the file aside. A backup is restored by `rebuild --from-backup`";
+
+/// The subject and key of a value in the journal's store.
+pub(super) type Key = (Vec<u8>, Vec<u8>);
 
 /// An open mirror file.
 #[derive(Debug)]
@@ -48,6 +54,9 @@ pub(super) struct MirrorFile {
     pub(super) positions: Positions,
     /// The newest journal format supported by the release that created this mirror.
     pub(super) format: u16,
+    pub(super) outbox: Tail,
+    /// Cloned by whoever reads a snapshot, during which no checkpoint can finish.
+    pub(super) readers: Arc<()>,
 }
 
 impl MirrorFile {
@@ -86,7 +95,9 @@ impl MirrorFile {
             return Err(MirrorError::conflict(path, why));
         }
         let identity = (metadata.dev(), metadata.ino());
-        Ok(Some(Self { path: path.to_owned(), identity, connection, positions, format }))
+        let outbox = Tail::load(&connection).map_err(|error| unavailable(path, error))?;
+        let (path, readers) = (path.to_owned(), Arc::default());
+        Ok(Some(Self { path, identity, connection, positions, format, outbox, readers }))
     }
 
     pub(super) fn log_path(&self) -> PathBuf {
@@ -113,14 +124,14 @@ impl MirrorFile {
     pub(super) fn commit(
         &mut self,
         next: Positions,
-        work: impl FnOnce(&Connection) -> Result<(), Outage>,
+        work: impl FnOnce(&Connection, &mut Tail) -> Result<(), Outage>,
     ) -> Result<(), Outage> {
         self.checkpoint_if_due()?;
         let all = self.connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
         if read_positions(&all)? != Some(self.positions) {
             return Err("another gateway has written to it".to_owned().into());
         }
-        work(&all)?;
+        work(&all, &mut self.outbox)?;
         if next.journal != self.positions.journal {
             apply(&all, &next.journal.to_write())?;
         }
@@ -136,14 +147,16 @@ impl MirrorFile {
     /// commit counter.
     pub(super) fn commit_batch(&mut self, batch: &[Write]) -> Result<Position, Outage> {
         let next = Positions { journal: self.positions.journal.after(batch), ..self.positions };
-        self.commit(next, |all| {
+        self.commit(next, |all, outbox| {
             batch.iter().try_for_each(|write| apply(all, write))?;
             // Record only the batch's keys, because its values are already in the `mirror_item`
             // table.
             let keys = batch.iter().map(|write| match write {
                 Write::Put { subject, key, .. } | Write::Delete { subject, key } => (subject, key),
             });
-            Ok(save_commit(all, JOURNAL, &Vec::from_iter(keys))?)
+            let content = codec::encode(&Vec::from_iter(keys));
+            outbox.append(all, (JOURNAL, &content), batch.iter().map(size).sum())?;
+            Ok(save_commit(all, JOURNAL, &content)?)
         })?;
         Ok(next.journal)
     }
@@ -156,7 +169,7 @@ impl MirrorFile {
         counts: &[u64],
     ) -> Result<Position, Outage> {
         let next = Positions { db: self.positions.db.next(), ..self.positions };
-        self.commit(next, |all| {
+        self.commit(next, |all, outbox| {
             if sqlite::execute(all, statements)? != counts {
                 let cause = "its rows differ from the customer database's".to_owned();
                 return Err(Outage { cause, has_diverged: true });
@@ -164,16 +177,17 @@ impl MirrorFile {
             let stored = statements.iter().map(|(sql, values)| {
                 (*sql, Vec::from_iter(values.iter().cloned().map(StoredValue::from)))
             });
-            Ok(save_commit(all, DATABASE, &Vec::from_iter(stored))?)
+            let content = codec::encode(&Vec::from_iter(stored));
+            outbox.append(all, (DATABASE, &content), 0)?;
+            Ok(save_commit(all, DATABASE, &content)?)
         })?;
         Ok(next.db)
     }
 
     /// Reconstructs the writes of the journal store's last commit from the mirror.
     pub(super) fn last_batch(&self) -> Result<Vec<Write>, StoreError> {
-        let keys: Vec<(Vec<u8>, Vec<u8>)> = self.last_commit(JOURNAL)?;
-        let write = |(subject, key): (Vec<u8>, Vec<u8>)| match get(&self.connection, &subject, &key)
-        {
+        let keys = self.last_commit(JOURNAL, decode_keys)?;
+        let write = |(subject, key): Key| match get(&self.connection, &subject, &key) {
             Ok(Some(value)) => Ok(Write::Put { subject, key, value }),
             Ok(None) => Ok(Write::Delete { subject, key }),
             Err(error) => Err(unavailable(&self.path, error)),
@@ -183,18 +197,30 @@ impl MirrorFile {
 
     /// Returns the statements of the database's last commit.
     pub(super) fn last_statements(&self) -> Result<Vec<(String, Vec<Value>)>, StoreError> {
-        let stored: Vec<(String, Vec<StoredValue>)> = self.last_commit(DATABASE)?;
-        let restore =
-            |(sql, values): (_, Vec<_>)| (sql, values.into_iter().map(Value::from).collect());
-        Ok(stored.into_iter().map(restore).collect())
+        self.last_commit(DATABASE, decode_statements)
     }
 
-    fn last_commit<T: BorshDeserialize>(&self, store: &str) -> Result<T, StoreError> {
+    fn last_commit<T>(
+        &self,
+        store: &str,
+        decode: fn(&[u8]) -> Result<T, String>,
+    ) -> Result<T, StoreError> {
         let content =
             self.connection.query_row(LAST_COMMIT, [store], |row| row.get::<_, Vec<u8>>(0));
         let content = content.map_err(|error| unavailable(&self.path, error))?;
-        T::try_from_slice(&content).map_err(|error| unavailable(&self.path, error))
+        decode(&content).map_err(|error| unavailable(&self.path, error))
     }
+}
+
+pub(super) fn decode_keys(content: &[u8]) -> Result<Vec<Key>, String> {
+    borsh::from_slice(content).map_err(|it| it.to_string())
+}
+
+pub(super) fn decode_statements(content: &[u8]) -> Result<Vec<(String, Vec<Value>)>, String> {
+    let stored: Vec<(String, Vec<StoredValue>)> =
+        borsh::from_slice(content).map_err(|it| it.to_string())?;
+    let restore = |(sql, values): (_, Vec<_>)| (sql, values.into_iter().map(Value::from).collect());
+    Ok(stored.into_iter().map(restore).collect())
 }
 
 pub(super) fn read_positions(mirror: &Connection) -> rusqlite::Result<Option<Positions>> {
@@ -202,11 +228,15 @@ pub(super) fn read_positions(mirror: &Connection) -> rusqlite::Result<Option<Pos
     Ok(journal.zip(Position::of_db(mirror)?).map(|(journal, db)| Positions { journal, db }))
 }
 
-fn get(mirror: &Connection, subject: &[u8], key: &[u8]) -> rusqlite::Result<Option<Vec<u8>>> {
+pub(super) fn get(
+    mirror: &Connection,
+    subject: &[u8],
+    key: &[u8],
+) -> rusqlite::Result<Option<Vec<u8>>> {
     mirror.prepare_cached(GET)?.query_row((subject, key), |row| row.get(0)).optional()
 }
 
-fn apply(mirror: &Connection, write: &Write) -> rusqlite::Result<()> {
+pub(super) fn apply(mirror: &Connection, write: &Write) -> rusqlite::Result<()> {
     match write {
         Write::Put { subject, key, value } => {
             mirror.prepare_cached(PUT)?.execute((subject, key, value))
@@ -216,12 +246,12 @@ fn apply(mirror: &Connection, write: &Write) -> rusqlite::Result<()> {
     .map(drop)
 }
 
-fn save_commit(
+pub(super) fn save_commit(
     mirror: &Connection,
     store: &str,
-    content: &impl BorshSerialize,
+    content: &[u8],
 ) -> rusqlite::Result<()> {
-    mirror.prepare_cached(SAVE_COMMIT)?.execute((store, codec::encode(content))).map(drop)
+    mirror.prepare_cached(SAVE_COMMIT)?.execute((store, content)).map(drop)
 }
 
 /// The stored form of a statement's parameter.

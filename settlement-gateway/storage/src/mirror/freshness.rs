@@ -9,9 +9,13 @@ use crate::db::sqlite;
 use hundi_ledger::codec;
 use rusqlite::Connection;
 use std::path::Path;
+use std::sync::Arc;
 
 /// The size at which the log is checkpointed: SQLite's default.
 const LOG_BYTES_MAX: u64 = 4 << 20;
+
+const LOG_HEADER_BYTES: u64 = 32;
+const FRAME_HEADER_BYTES: u64 = 24;
 
 const RETIRE: &str = "INSERT OR REPLACE INTO mirror_commit (store, content) VALUES ('retired', ?1)";
 const RETIRED: &str = "SELECT count(*) FROM mirror_commit WHERE store = 'retired' AND content = ?1";
@@ -25,7 +29,8 @@ impl MirrorFile {
     }
 
     pub(super) fn checkpoint_if_due(&self) -> rusqlite::Result<()> {
-        if self.log_path().metadata().is_ok_and(|it| it.len() > LOG_BYTES_MAX) {
+        let is_read = Arc::strong_count(&self.readers) > 1;
+        if !is_read && self.log_path().metadata().is_ok_and(|it| it.len() > LOG_BYTES_MAX) {
             self.marked(|it| it.query_row("PRAGMA wal_checkpoint(PASSIVE)", (), |_| Ok(())))?;
         }
         Ok(())
@@ -40,6 +45,15 @@ impl MirrorFile {
         self.connection.pragma_update(None, "user_version", 1)?;
         let done = checkpoint(&self.connection);
         self.connection.pragma_update(None, "user_version", 0).and(done)
+    }
+
+    /// Whether the log ends within a frame, as after a power cut or an interrupted copy.
+    pub(super) fn has_torn_log(&self) -> rusqlite::Result<bool> {
+        let page: u32 = self.connection.pragma_query_value(None, "page_size", |row| row.get(0))?;
+        Ok(match self.log_path().metadata().map_or(0, |it| it.len()) {
+            0 | LOG_BYTES_MAX => false,
+            bytes => bytes % (FRAME_HEADER_BYTES + u64::from(page)) != LOG_HEADER_BYTES,
+        })
     }
 
     /// Returns why the mirror is known to lack changes, if it is.

@@ -10,8 +10,14 @@ pub const STANDARD: [&str; 3] = ["id", "status", "created_at"];
 const NOT_LISTS: &str =
     "AccountsFile CustomerDetails DoctorReport FamilyDigest GuardedToday Risk RiskPolicy Savings";
 /// Arrays that accompany a list's items on every page.
-const BESIDE_ITEMS: [&str; 5] =
-    ["JournalTotal", "CategoryGroup", "ExchangeAccount", "ExpiringKey", "DoctorFinding"];
+const BESIDE_ITEMS: [&str; 6] = [
+    "JournalTotal",
+    "CategoryGroup",
+    "ExchangeAccount",
+    "ExpiringKey",
+    "DoctorFinding",
+    "JobStatus",
+];
 
 /// Schemas that are not objects with a life cycle.
 const VALUES: [&str; 7] = [

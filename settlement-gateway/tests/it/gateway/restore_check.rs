@@ -36,7 +36,10 @@ const KEPT: [&str; 2] = ["keys", "page"];
 /// The files that the mirror carries.
 const CARRIED: [&str; 4] = ["genesis", "certificates", "gateway.toml", "hsm.json"];
 /// The other files that a data directory may contain. The mesh node's `store` is refilled by peers.
-const REPLACEABLE: [&str; 9] = [
+const REPLACEABLE: [&str; 12] = [
+    "new-bank",
+    "proven-recipients",
+    "offsite",
     "journal",
     "register.sqlite",
     "store",
@@ -221,7 +224,7 @@ fn try_copy(from: &Path, to: &Path) -> bool {
 }
 
 /// Writes the marker file that stops a gateway from treating the journal as a restored copy.
-fn mark_as_original(journal: &Path) {
+pub fn mark_as_original(journal: &Path) {
     let marker = journal.join("original");
     let created = marker.metadata().unwrap().created().unwrap();
     fs::write(marker, format!("{}\n", created.duration_since(UNIX_EPOCH).unwrap().as_nanos()))
@@ -239,7 +242,7 @@ fn rows(db: &Connection, query: &str) -> Vec<Vec<Column>> {
 pub fn compare_rows(home: &Home, mirror: &Path) {
     let [db, mirror] = [&db_file(home), mirror].map(|it| Connection::open(it).unwrap());
     let catalogue = "SELECT name, type, sql FROM sqlite_master \
-                     WHERE tbl_name NOT IN ('mirror', 'mirror_item', 'mirror_commit') ORDER BY name";
+                     WHERE tbl_name NOT IN ('mirror', 'mirror_item', 'mirror_commit', 'mirror_outbox') ORDER BY name";
     assert_eq!(rows(&db, catalogue), rows(&mirror, catalogue));
     for table in rows(&db, "SELECT name FROM sqlite_master WHERE type = 'table'") {
         let Column::Text(table) = &table[0] else { panic!("{table:?}") };

@@ -11,7 +11,7 @@ use std::fs;
 #[test]
 fn restore_needs_only_the_mirror_and_every_current_key() {
     for role in ["issue", "settle", "sealing"] {
-        let bank = Bank::new();
+        let bank = Bank::new().with_operations_file();
         json(&bank.dir, &["key", "rotate", role]);
         let (process, api) = bank.start();
         let ((mut asha, _), (till, shop)) =

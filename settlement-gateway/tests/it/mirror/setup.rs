@@ -3,7 +3,7 @@
 use crate::command_line::{fails, json};
 use std::fs;
 
-fn arguments<'a>(name: &'a str, second: &'a str, offline: &'a str) -> Vec<&'a str> {
+pub(super) fn arguments<'a>(name: &'a str, second: &'a str, offline: &'a str) -> Vec<&'a str> {
     let fixed = "setup --trial --time-zone Asia/Kolkata --public-url pay.example.org \
                  --backoffice-url desk.example.org";
     let own = ["--name", name, "--second-disk", second, "--offline-keys", offline];

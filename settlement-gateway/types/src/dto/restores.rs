@@ -15,6 +15,13 @@ pub struct Protection {
     pub loss_window_s: Option<u64>,
     /// Weaknesses of the protection, each with its remedy.
     pub warnings: Vec<String>,
+    /// The address of the off-site copy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub offsite: Option<String>,
+    /// The time up to which the off-site copy has every change, in Unix seconds. Absent until this
+    /// gateway has shipped to a copy that has passed its test.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub offsite_until: Option<u64>,
 }
 
 impl Protection {
@@ -24,6 +31,6 @@ impl Protection {
         loss_window_s: Option<u64>,
         warnings: Vec<String>,
     ) -> Self {
-        Self { kind, mirror, loss_window_s, warnings }
+        Self { kind, mirror, loss_window_s, warnings, ..Self::default() }
     }
 }

@@ -4,6 +4,7 @@
 //! peer. The bank halts, and signs nothing, while its journal may be out of date.
 
 use super::restores::Protection;
+use super::staff::Role;
 use hundi_api::mesh::Peer;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -113,6 +114,9 @@ pub struct Status {
     pub keys_changed: bool,
     /// What `doctor` found at its last run, which is every minute.
     pub findings: Vec<Finding>,
+    /// This gateway's background jobs.
+    #[serde(default)]
+    pub jobs: Vec<JobStatus>,
     /// The gateway's release, such as `0.2.0`.
     pub version: String,
     /// The commit of an optimised build, or `debug`.
@@ -204,14 +208,40 @@ pub struct Finding {
     pub check: String,
     /// What is wrong.
     pub problem: String,
-    /// How to correct it.
+    /// How the operator corrects it, on the gateway's host.
     pub fix: String,
+    /// The least role that can correct it in the back office. Absent if only the operator can.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub role: Option<Role>,
+    /// What `role` does in the back office.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub action: Option<String>,
 }
 
 impl Finding {
     pub fn new(check: &str, problem: impl Into<String>, fix: impl Into<String>) -> Self {
-        Self { check: check.to_owned(), problem: problem.into(), fix: fix.into() }
+        let (problem, fix) = (problem.into(), fix.into());
+        Self { check: check.to_owned(), problem, fix, role: None, action: None }
     }
+
+    /// Adds what staff can do about it.
+    #[must_use]
+    pub fn for_staff(self, role: Role, action: impl Into<String>) -> Self {
+        Self { role: Some(role), action: Some(action.into()), ..self }
+    }
+}
+
+/// The state of a background job.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct JobStatus {
+    /// The job's name, such as `webhooks`.
+    pub name: String,
+    /// When it last succeeded, in Unix seconds. Null if it has not since the gateway started.
+    pub last_success: Option<u64>,
+    /// Why its last attempt failed or has not ended. Null if it succeeded.
+    pub error: Option<String>,
+    /// Whether that has lasted for five minutes.
+    pub is_overdue: bool,
 }
 
 /// An API key that expires within 30 days, and within a quarter of its lifetime.

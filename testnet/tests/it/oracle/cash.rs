@@ -18,7 +18,7 @@ pub(super) const FEATURE: Feature = Feature {
     ..Feature::IMMEDIATE
 };
 
-fn deposit(_: &Model, draw: &mut Draw) -> Option<Action> {
+pub(super) fn deposit(_: &Model, draw: &mut Draw) -> Option<Action> {
     let (to, amount, key) = (draw.customer(), 10 * draw.amount(), draw.key());
     let path = format!("/v1/accounts/{}/fund", draw.accounts[to]);
     let body = json!({ "amount_minor": amount, "reference": key });
@@ -32,7 +32,7 @@ fn deposit(_: &Model, draw: &mut Draw) -> Option<Action> {
 
 /// Generates a withdrawal. Customers outside `tokens::PAYERS` withdraw their whole balance, or one
 /// minor unit too much.
-fn withdraw(model: &Model, draw: &mut Draw) -> Option<Action> {
+pub(super) fn withdraw(model: &Model, draw: &mut Draw) -> Option<Action> {
     let (from, key) = (draw.customer(), draw.key());
     let amount = match tokens::PAYERS.contains(&from) {
         true => draw.amount(),

@@ -4,8 +4,9 @@ use super::host::Gateway;
 use super::http::{Client, Request};
 use super::model::DAY;
 use anyhow::{Result, ensure};
+use hundi_gateway_runtime::recovery::encrypted::make_identity;
 use hundi_kit::Node;
-use hundi_kit::files::{configure, copy_keys, write_stub_wallet};
+use hundi_kit::files::{configure, copy_keys, make_dir, write_stub_wallet};
 use hundi_ledger::sign::SecretKey;
 use hundi_testnet::town::postgres::Server;
 use serde_json::{Value, json};
@@ -52,7 +53,7 @@ impl Cluster {
             root: tempfile::tempdir()?,
         };
         write_stub_wallet(&cluster.path("page"))?;
-        fs::create_dir(cluster.path("disk"))?;
+        ["disk", "far"].into_iter().try_for_each(|it| fs::create_dir(cluster.path(it)))?;
         fs::write(cluster.path("clock.c"), include_str!("../../../clock.c"))?;
         let mut compiler = Command::new("cc");
         compiler.args(["-shared", "-fPIC", "-o", "clock.so", "clock.c"]);
@@ -63,6 +64,7 @@ impl Cluster {
         fs::rename(cluster.dir(0), cluster.path("safe"))?;
         fs::copy(cluster.path("safe/certificates"), cluster.path("first-certificates"))?;
         cluster.install()?;
+        cluster.command(&["init", "--books"])?;
         cluster.start()?;
         Ok(cluster)
     }
@@ -91,8 +93,15 @@ impl Cluster {
             let (page, file) = (self.path("page"), self.path(&format!("operations-{gateway}")));
             let own =
                 format!("store = {store:?}\npeople_page = {page:?}\noperations_file = {file:?}");
-            let mirror = if self.size() == 1 { self.path("disk/mirror") } else { "none".into() };
-            configure(&dir, &format!("{SETTINGS}{own}\nmirror = {mirror:?}"))?;
+            configure(&dir, &format!("{SETTINGS}{own}"))?;
+        }
+        if self.size() == 1 {
+            let [mirror, far, key] = ["disk/mirror", "far", "key"].map(|it| self.path(it));
+            let recipient = make_identity(&key)?;
+            let copies = format!(
+                "mirror = {mirror:?}\noffsite = {far:?}\noffsite_every_s = 1\nbackup_recipients = {recipient:?}"
+            );
+            configure(&self.dir(0), &copies)?;
         }
         if self.database.is_some() { self.command(&["migrate"]) } else { Ok(()) }
     }
@@ -118,6 +127,16 @@ impl Cluster {
         self.install()?;
         fs::copy(self.path("first-certificates"), self.dir(0).join("certificates"))?;
         self.command(&["restore"])
+    }
+
+    /// Loses every file but the keys, and restores the off-site copy.
+    pub(super) fn restore_offsite(&mut self) -> Result<()> {
+        self.installations += 1;
+        self.lose_mirror()?;
+        fs::remove_file(self.path("operations-0"))?;
+        make_dir(&self.dir(0).join("keys"))?;
+        fs::copy(self.path("safe/keys/bank"), self.dir(0).join("keys/bank"))?;
+        self.command(&["restore", "far", "--identity", "key"])
     }
 
     /// Simulates the loss of the journal mirror by emptying its directory.

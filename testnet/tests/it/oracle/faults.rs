@@ -2,13 +2,14 @@
 //! errors. None of them may change who is owed what.
 
 use super::action::{Action, Feature, Generator, Retry};
+use super::check::Observed;
 use super::cluster::Cluster;
 use super::host::Gateway;
 use super::http::{Request, Response, list};
 use super::model::{CUSTOMERS, DAY, HOUR};
 use super::run::Run;
-use super::{FEATURES, offline, payments, requests, setup, tokens, vouchers};
-use anyhow::{Result, ensure};
+use super::{FEATURES, cash, offline, payments, requests, setup, tokens, vouchers};
+use anyhow::{Context, Result, ensure};
 use hundi_kit::wait::wait_until;
 use hundi_node::container;
 use serde_json::{Value, json};
@@ -35,6 +36,7 @@ pub(super) const FAULTS: &[Fault] = &[
     Fault { name: "wrong-clock", weights: [1, 1], restarts: true, inject: wrong_clock },
     Fault { name: "kill", weights: [3, 3], restarts: true, inject: kill },
     Fault { name: "lost-disk", weights: [2, 0], restarts: true, inject: lose_disk },
+    Fault { name: "lost-machine", weights: [1, 0], restarts: true, inject: lose_machine },
     Fault { name: "restore", weights: [1, 1], restarts: true, inject: restore },
     Fault { name: "crash-restore", weights: [1, 1], restarts: true, inject: crash_and_restore },
     Fault { name: "debt-restore", weights: [1, 1], restarts: true, inject: restore_with_debt },
@@ -100,6 +102,53 @@ fn lose_disk(run: &mut Run) -> Result<bool> {
     Ok(kill_then(run, Cluster::restore_mirror)? && run.check().and_then(|()| probe(run))?)
 }
 
+/// Loses the whole machine at a random moment under load, and restores the off-site copy. The bank
+/// must be as after one of the requests, and have all that it reported as copied.
+fn lose_machine(run: &mut Run) -> Result<bool> {
+    let copied_until = |run: &Run| -> Result<_> {
+        Ok(run.cluster.read("/v1/status")?["protection"]["offsite_until"].as_u64())
+    };
+    let now = run.cluster.time();
+    ensure!(
+        wait_until(|| copied_until(run), |it| *it > Some(now))?.0.is_some(),
+        "nothing is copied"
+    );
+    let (retriable, mut states) = (run.history.len(), vec![(now, run.model.clone())]);
+    let load: [(_, Generator); 3] =
+        [("deposit", cash::deposit), ("withdraw", cash::withdraw), ("pay", payments::pay)];
+    for _ in 0..run.draw.within(0..=40) {
+        let (name, generate) = run.draw.one_of(&load);
+        run.attempt(name, generate)?;
+        states.push((run.cluster.time(), run.model.clone()));
+    }
+    let until = copied_until(run)?;
+    states.drain(..states.iter().rposition(|(at, _)| Some(*at) < until).unwrap_or(0));
+    let last = run.generate("deposit", cash::deposit).context("no deposit")?;
+    drop(kill_during(run, 0, &last));
+    // Clients do not repeat what the bank may have lost.
+    run.history.truncate(retriable);
+    run.cluster.restore_offsite()?;
+    run.cluster.start()?;
+    ensure!(run.cluster.read("/v1/status")?["stopped"] == false, "the bank stays stopped");
+
+    let observed = Observed::read(&run.cluster.client, 0)?;
+    let mut states = states.into_iter().rev().map(|(_, model)| model);
+    if let Some(mut state) =
+        states.find(|it| observed.check(&mut it.clone(), &run.draw.accounts).is_ok())
+    {
+        state.now = run.model.now;
+        run.model = state;
+    } else {
+        let response = Response { is_resent: true, ..run.cluster.client.send(0, &last.request)? };
+        run.check_responses(&[(last, response)])?;
+    }
+    run.model.is_bank_time_behind = run.bank_time_lag()? > 0;
+    run.check()?;
+    // The operations file since the last backup is gone.
+    back_up(run)?;
+    probe(run)
+}
+
 /// Rotates each kind of key. Phones use the new sealing key under their next grants.
 fn rotate_keys(run: &mut Run) -> Result<()> {
     run.cluster.rotate_keys()?;
@@ -115,15 +164,7 @@ fn rotate_keys(run: &mut Run) -> Result<()> {
 fn kill_then(run: &mut Run, recover: fn(&mut Cluster) -> Result<()>) -> Result<bool> {
     let Some(action) = competing_actions(run, 1).pop() else { return Ok(false) };
     let [victim, next] = [(); 2].map(|()| run.draw.index(run.cluster.size()));
-    let delay = Duration::from_micros(run.draw.within(0..=15_000));
-    let gateway = run.cluster.gateways.remove(victim);
-    let first = thread::scope(|scope| {
-        scope.spawn(move || {
-            thread::sleep(delay);
-            drop(gateway);
-        });
-        run.cluster.client.send(victim, &action.request)
-    });
+    let first = kill_during(run, victim, &action);
     recover(&mut run.cluster)?;
     run.cluster.start_one(victim)?;
     let response = match first {
@@ -131,6 +172,18 @@ fn kill_then(run: &mut Run, recover: fn(&mut Cluster) -> Result<()>) -> Result<b
         Err(_) => Response { is_resent: true, ..run.cluster.client.send(next, &action.request)? },
     };
     run.check_responses(&[(action, response)]).map(|_| true)
+}
+
+fn kill_during(run: &mut Run, victim: usize, action: &Action) -> Result<Response> {
+    let delay = Duration::from_micros(run.draw.within(0..=15_000));
+    let gateway = run.cluster.gateways.remove(victim);
+    thread::scope(|scope| {
+        scope.spawn(move || {
+            thread::sleep(delay);
+            drop(gateway);
+        });
+        run.cluster.client.send(victim, &action.request)
+    })
 }
 
 fn pass_time(run: &mut Run) -> Result<bool> {

@@ -1,6 +1,5 @@
 //! Runs a gateway in a child process, so that it can be killed. The child is this test binary,
-//! because the clock of `hundi-gateway run` cannot be moved. No other module of this test uses
-//! gateway code.
+//! because the clock of `hundi-gateway run` cannot be moved.
 
 use anyhow::{Context, Result};
 use hundi_gateway::app::build_with_clock;

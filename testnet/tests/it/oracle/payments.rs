@@ -100,7 +100,7 @@ pub(super) fn has_too_many_reviews(model: &Model, from: Customer) -> bool {
     waiting(model, from).count() + orders::in_review(model, from).count() >= HELD_MAX
 }
 
-fn pay(_: &Model, draw: &mut Draw) -> Option<Action> {
+pub(super) fn pay(_: &Model, draw: &mut Draw) -> Option<Action> {
     let (from, to) = draw.pair();
     Some(payment(draw, from, to))
 }

@@ -22,7 +22,7 @@ pub(super) struct Gateways<'n> {
 }
 
 impl<'n> Gateways<'n> {
-    /// Creates a bank, migrates the database at `store` and starts the gateways.
+    /// Creates a bank, begins its books at `store` and starts the gateways.
     pub(super) fn start(network: &'n Network, dir: &Path, store: &str) -> Result<Self> {
         let (program, processes) = (Binaries::find()?.gateway, [None, None, None]);
         let mut gateways = Self { network, program, dir: dir.to_owned(), processes };
@@ -37,7 +37,7 @@ impl<'n> Gateways<'n> {
             );
             configure(&gateways.node(at).dir, &settings)?;
         }
-        gateways.command(0, &["migrate"])?;
+        gateways.command(0, &["init", "--books"])?;
         (0..3).try_for_each(|at| gateways.start_one(at))?;
         Ok(gateways)
     }

@@ -4,8 +4,10 @@
 //! payments cost nothing. Recording is idempotent, so cursors only save work.
 
 use super::{record, terminal};
+use hundi_gateway_runtime::bank::follower::Follower;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::Job;
 use hundi_gateway_storage::db::collections::Collection;
 use hundi_gateway_storage::db::orders::offline::{PENDING, TERMINALS};
 use hundi_gateway_storage::db::orders::{Order, derive_id};
@@ -18,7 +20,7 @@ use hundi_ledger::id::Hash;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 const PAUSE_MIN: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(30);
@@ -37,27 +39,18 @@ struct Cursor {
     fingerprint: [u8; 16],
 }
 
-/// Scans periodically for offline payments of orders, until shutdown.
-pub async fn run(app: Arc<Service>) {
-    let mut checked = 0;
-    loop {
-        let begun = Instant::now();
-        match run_pass(&app, checked).await {
-            Ok(events) => checked = events,
-            Err(problem) => {
-                tracing::debug!(?problem, "offline orders were not updated; will retry")
-            }
-        }
-        tokio::time::sleep((begun.elapsed() * PAUSE_FACTOR).clamp(PAUSE_MIN, PAUSE_MAX)).await;
-    }
+pub fn job() -> Job {
+    let start = |_: &_| Follower::default();
+    Job::with_state("offline_orders", PAUSE_MIN, start, |app, it| Box::pin(run_pass(app, it)))
+        .resting(PAUSE_FACTOR, PAUSE_MIN..=PAUSE_MAX)
 }
 
-/// Records new offline payments in their orders, and returns the number of the last journal event
-/// scanned. Does nothing if there are no events after `checked`.
-async fn run_pass(app: &Service, checked: u64) -> Result<u64, Problem> {
-    let events = app.bank.ask(|bank| bank.events()).await?;
-    if events == checked {
-        return Ok(events);
+/// Records new offline payments in their orders, if the journal has new events.
+async fn run_pass(app: &Service, follower: &mut Follower) -> Result<(), Problem> {
+    let checked = follower.resume(&app.monitor);
+    let events = Some(app.bank.ask(|bank| bank.events()).await?);
+    if events == *checked {
+        return Ok(());
     }
     let (terminals, pending) = app.with_db(|db| Ok((TERMINALS.all(db)?, PENDING.all(db)?))).await?;
     let merchants: BTreeSet<[u8; 16]> = terminals.iter().map(|it| it.account).collect();
@@ -69,7 +62,7 @@ async fn run_pass(app: &Service, checked: u64) -> Result<u64, Problem> {
     for entry in pending {
         result = result.and(record(app, Hash(entry)).await.map(drop));
     }
-    result.map(|()| events)
+    result.map(|()| *checked = events)
 }
 
 /// Records the merchant's offline payments that arrived since the last background scan. Call it

@@ -12,6 +12,7 @@ use hundi_gateway_payments::accounts::trial_balance::saturating_i64;
 use hundi_gateway_runtime::config::rails::Rail;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::{CLOCK_POLL, Job, LastAttempt, Next};
 use hundi_gateway_service::posting::order_log::writable_time;
 use hundi_gateway_service::safety::projection;
 use hundi_gateway_storage::db::external::readings::{
@@ -23,8 +24,6 @@ use hundi_gateway_types::dto::rail_accounts::{RailComparison, RailReading};
 use hundi_rails::Balance;
 use hundi_service::money::parse_currency;
 use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::time::Duration;
 
 const DAY: u64 = 86_400;
 const INTERVAL_SECONDS: u64 = 900;
@@ -241,21 +240,21 @@ async fn read_if_due(app: &Service, rail: &Rail) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Reads the providers' balances periodically until shutdown.
-pub(in crate::external) async fn run(app: Arc<Service>) {
-    let mut checked_at = app.clock.now();
-    while !app.rails.providers().is_empty() {
-        tokio::time::sleep(Duration::from_secs(1)).await;
-        if app.clock.now().abs_diff(checked_at) < CHECK_SECONDS {
-            continue;
-        }
-        checked_at = app.clock.now();
-        for rail in app.rails.providers() {
-            if let Err(problem) = read_if_due(&app, rail).await {
-                tracing::warn!(rail = rail.name, ?problem, "failed to read a balance; will retry");
+/// Reads the providers' balances.
+pub(in crate::external) fn job() -> Job {
+    Job::with_state("rail_balances", CLOCK_POLL, LastAttempt::now, |app, last| {
+        Box::pin(async {
+            if !last.is_due(app, CHECK_SECONDS) {
+                return Ok(Next::Idle);
             }
-        }
-    }
+            let mut result = Ok(());
+            for rail in app.rails.providers() {
+                result = result.and(read_if_due(app, rail).await);
+            }
+            result.map(Next::from)
+        })
+    })
+    .only_if(|app| !app.rails.providers().is_empty())
 }
 
 #[cfg(test)]

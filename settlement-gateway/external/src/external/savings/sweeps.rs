@@ -11,6 +11,7 @@ use hundi_gateway_payments::payments::kyc_limits;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::current_customer::{Call, find_open_account};
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::{CLOCK_POLL, Job, LastAttempt, Next};
 use hundi_gateway_service::posting::order_log::writable_time;
 use hundi_gateway_storage::db::core_links::{SWEEPS, Sweep};
 use hundi_gateway_types::base::house::savings_reference;
@@ -21,7 +22,6 @@ use hundi_ledger::money::Amount;
 use jiff::civil::Date;
 use serde::Deserialize;
 use std::sync::Arc;
-use std::time::Duration;
 use utoipa::ToSchema;
 
 const CONCURRENCY: usize = 8;
@@ -108,21 +108,25 @@ async fn run_all(app: &Arc<Service>, now: u64) -> Result<bool, Problem> {
     }
 }
 
-/// Runs each day's sweeps until shutdown.
-pub(in crate::external) async fn run(app: Arc<Service>) {
-    let (mut finished, mut tried_at) = (None, 0);
-    while app.rails.core().is_some() {
-        let now = app.clock.now();
-        let day = app.state.config.zone.day(now);
-        if finished != Some(day) && now.abs_diff(tried_at) >= RETRY_SECONDS {
-            tried_at = now;
-            match Box::pin(run_all(&app, now)).await {
-                Ok(true) => finished = Some(day),
-                other => tracing::debug!(?other, "some sweeps to savings are not done; will retry"),
+/// Runs each day's sweeps. Its state has the last day that is finished.
+pub(in crate::external) fn job() -> Job {
+    let start = |_: &_| (LastAttempt::default(), None);
+    Job::with_state("savings_sweeps", CLOCK_POLL, start, |app, (last, finished)| {
+        Box::pin(async move {
+            let now = app.clock.now();
+            let day = Some(app.state.config.zone.day(now));
+            if *finished == day || !last.is_due(app, RETRY_SECONDS) {
+                return Ok(Next::Idle);
             }
-        }
-        tokio::time::sleep(Duration::from_secs(1)).await;
-    }
+            if !run_all(app, now).await? {
+                return Err(Problem::unavailable("some sweeps are not done: see the log"));
+            }
+            *finished = day;
+            Ok(Next::Wait)
+        })
+    })
+    .long()
+    .only_if(|app| app.rails.core().is_some())
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use crate::events::subjects::may_read;
 use hundi_gateway_service::command::{self, Caller, find};
 use hundi_gateway_service::current_customer::{Call, Command, Customer};
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::Job;
 use hundi_gateway_service::{Service, secret};
 use hundi_gateway_storage::db::Database;
 use hundi_gateway_storage::db::family_notices::{self, SentDigest};
@@ -22,7 +23,6 @@ use jiff::civil::{Date, Weekday};
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 use utoipa::{IntoParams, ToSchema};
 
@@ -226,24 +226,28 @@ fn total(db: &dyn Database, mandate: &Mandate, week: &Week) -> Result<WeekTotals
     Ok(totals)
 }
 
-/// Publishes an event for each weekly digest, until shutdown. After downtime, skips all but the
-/// latest week.
-pub async fn run(app: Arc<Service>) {
-    let mut announced = None;
-    loop {
-        tokio::time::sleep(TICK).await;
-        let clock = app.clock.clone();
-        let week = due_week(&app, clock.now());
-        if announced == Some(week)
-            || app.bank.ask(move |bank| is_suspect(bank, &clock)).await.unwrap_or(true)
-        {
-            continue;
-        }
-        match announce_all(&app, week).await {
-            Ok(()) => announced = Some(week),
-            Err(problem) => tracing::debug!(?problem, "cannot announce weekly digests; will retry"),
-        }
-    }
+/// Publishes an event for each weekly digest. After downtime, skips all but the latest week.
+pub fn job() -> Job {
+    Job::with_state(
+        "family_digests",
+        TICK,
+        |_| None,
+        |app, announced| {
+            Box::pin(async move {
+                let clock = app.clock.clone();
+                let week = due_week(app, clock.now());
+                if *announced != Some(week)
+                    && !app.bank.ask(move |bank| is_suspect(bank, &clock)).await?
+                {
+                    announce_all(app, week).await?;
+                    *announced = Some(week);
+                }
+                Ok(())
+            })
+        },
+    )
+    .delayed()
+    .long()
 }
 
 async fn announce_all(app: &Service, week: Date) -> Result<(), Problem> {

@@ -7,6 +7,7 @@ use super::{EventFilter, head, read};
 use crate::events::feed::Feed;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::{Job, Next};
 use hundi_gateway_storage::db::feed::Event;
 use hundi_journal::account::CustomerId;
 use hundi_node_runtime::serve::{open_files, socket_place};
@@ -14,7 +15,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::{Notify, SemaphorePermit};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 /// Minimum pause between broadcasts, so that events are delivered in batches.
@@ -82,19 +83,21 @@ impl Inbox {
     }
 }
 
-/// Broadcasts new events to subscribers until shutdown. Idles while there are no subscribers.
-pub async fn run(app: Arc<Service>) {
-    let subscribers = &app.domain::<Feed>().subscribers;
-    let _stops = subscribers.stopped.clone().drop_guard();
-    loop {
-        let pause = broadcast_page(&app).await.unwrap_or_else(|error| {
-            tracing::debug!(?error, "failed to broadcast events; will retry");
-            Some(PAUSE)
-        });
-        let Some(pause) = pause else { continue };
-        sleep(pause).await;
-        let _or_not = timeout(POLL_INTERVAL, app.monitor.new_events.notified()).await;
-    }
+/// Broadcasts new events to subscribers. Idles while there are none.
+pub fn job() -> Job {
+    Job::new("event_streams", POLL_INTERVAL, |app| {
+        Box::pin(async {
+            let Some(pause) = broadcast_page(app).await? else { return Ok(Next::Again) };
+            sleep(pause).await;
+            Ok(Next::Wait)
+        })
+    })
+    .woken_by(|app| &app.monitor.new_events)
+}
+
+/// Ends all streams and long polls, at shutdown.
+pub fn stop(app: &Service) {
+    app.domain::<Feed>().subscribers.stopped.cancel();
 }
 
 /// Broadcasts the next page of events. Returns how long to pause before the next broadcast, or

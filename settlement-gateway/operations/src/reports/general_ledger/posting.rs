@@ -10,18 +10,19 @@ use hundi_gateway_external::external::core_ledger;
 use hundi_gateway_runtime::config::rails::Rail;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::{CLOCK_POLL, Job, LastAttempt, Next};
 use hundi_gateway_service::period::{DateRange, parse_day};
 use hundi_gateway_service::posting::order_log::writable_time;
 use hundi_gateway_service::safety::durability;
 use hundi_gateway_storage::db::collections::Collection;
 use hundi_gateway_storage::db::notes;
 use hundi_gateway_types::base::redact::redact;
+use hundi_gateway_types::dto::staff::Role::Reviewer;
 use hundi_gateway_types::dto::status::Finding;
 use hundi_rails::{EntryOutcome, LedgerEntry};
 use serde::Serialize;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Duration;
 use utoipa::ToSchema;
 
 /// Why an entry is not posted, keyed by its reference. The core's words stay out of the journal.
@@ -260,24 +261,21 @@ async fn maintain(app: &Service, rail: &Rail, must_check: bool) -> Result<(), Pr
     sent.map(drop)
 }
 
-/// Posts entries and checks the clearing account until shutdown.
-pub async fn run(app: Arc<Service>) {
-    let Some(rail) = core(&app) else { return };
-    let (mut ran_at, mut checked_at, mut pause) = (app.clock.now(), 0, POST_SECONDS);
-    loop {
-        tokio::time::sleep(Duration::from_secs(1)).await;
-        let now = app.clock.now();
-        if now.abs_diff(ran_at) < pause {
-            continue;
-        }
-        let must_check = now.abs_diff(checked_at) >= CHECK_SECONDS;
-        (ran_at, pause) = (now, POST_SECONDS);
-        checked_at = if must_check { now } else { checked_at };
-        if let Err(problem) = Box::pin(maintain(&app, rail, must_check)).await {
-            tracing::warn!(?problem, "failed to post to the general ledger; will retry");
-            pause = CHECK_SECONDS;
-        }
-    }
+/// Posts entries, and checks the clearing account.
+pub fn job() -> Job {
+    let start = |app: &Arc<Service>| (LastAttempt::now(app), LastAttempt::default(), POST_SECONDS);
+    Job::with_state("general_ledger", CLOCK_POLL, start, |app, (posted, checked, pause)| {
+        Box::pin(async move {
+            let Some(rail) = core(app).filter(|_| posted.is_due(app, *pause)) else {
+                return Ok(Next::Idle);
+            };
+            let done = maintain(app, rail, checked.is_due(app, CHECK_SECONDS)).await;
+            *pause = if done.is_ok() { POST_SECONDS } else { CHECK_SECONDS };
+            done.map(|_| Next::Wait)
+        })
+    })
+    .long()
+    .only_if(|app| core(app).is_some())
 }
 
 /// Reports the first thing that keeps entries from reaching the core.
@@ -312,5 +310,6 @@ pub(crate) async fn finding(app: &Service) -> Result<Option<Finding>, Problem> {
         let day = app.state.config.zone.day(since);
         let problem = format!("the days from {day} are open, so the general ledger lacks them");
         found(problem, "run `hundi-gateway close-day` for yesterday")
+            .for_staff(Reviewer, "close the days up to yesterday under Books")
     }))
 }

@@ -5,6 +5,7 @@ use crate::system::backups::LastBackup;
 use crate::system::protection;
 use hundi_gateway_runtime::config::deployment::{Deployment, folder_of};
 use hundi_gateway_runtime::keys::{BANK_FILE, ROOT_FILE};
+use hundi_gateway_runtime::recovery::encrypted::is_proven;
 use hundi_gateway_runtime::telemetry::stalls;
 use hundi_gateway_storage::db::{Database, if_migrated, risk, staff};
 use hundi_gateway_storage::journal::StoreError;
@@ -50,6 +51,14 @@ pub fn of_machine(bank: &Deployment, now: u64) -> (Vec<Finding>, bool) {
     } else {
         found.extend(backups(bank, now));
     }
+    if bank.backups.offsite.is_none() && !bank.is_postgres {
+        let problem = "there is no off-site copy: one fire or theft takes the books and the mirror";
+        found.push(Finding::new(
+            "offsite",
+            problem,
+            "set `offsite` to a bucket, or to a folder in another building",
+        ));
+    }
     found.extend(keys(&bank.dir));
     found.extend(bank.urls.iter().filter_map(|(name, url)| tls::check(bank, name, url.as_deref())));
     for name in &bank.unset_limits {
@@ -74,6 +83,12 @@ fn backups(bank: &Deployment, now: u64) -> Vec<Finding> {
             "set `backup_recipients` to a key from `age-keygen`, and back up again",
         );
     }
+    if !bank.backups.recipients.is_empty() && !is_proven(&bank.dir, &bank.backups.recipients) {
+        add(
+            "nobody has shown a key that opens the backups",
+            "run `hundi-gateway doctor --identity FILE` once, with a key of `backup_recipients`",
+        );
+    }
     match last {
         // The check `mirror` covers the database's own backups.
         _ if bank.is_postgres && bank.backups.dir.is_none() => {}
@@ -90,8 +105,12 @@ fn backups(bank: &Deployment, now: u64) -> Vec<Finding> {
         {
             add(&format!("the last backup is from {}", show_moment(at)), fix)
         }
-        Some(LastBackup { file: Some(file), .. }) if !file.exists() => {
-            add(&format!("{} is missing", file.display()), fix)
+        Some(ref last @ LastBackup { file: Some(ref file), .. }) if !last.is_intact() => {
+            let state = if file.exists() { "has been cut or changed" } else { "is missing" };
+            add(&format!("{} {state}", file.display()), fix)
+        }
+        Some(LastBackup { finding: Some(finding), .. }) => {
+            add(&format!("the last backup's audit failed: {finding}"), "run `hundi-gateway audit`")
         }
         Some(_) if bank.backups.dir.is_none() => {
             add("backups are not scheduled or test-restored", fix)
@@ -159,7 +178,10 @@ pub fn of_database(bank: &Deployment, db: &dyn Database) -> Result<Vec<Finding>,
     }
     if !risk::has_enabled_rule(db)? {
         let fix = "enable some under Rules in the back office, or with `hundi-gateway risk rule`. See \"Recommended rules\" in docs/operating/risk.md";
-        found.push(Finding::new("fraud_rules", "all fraud rules are off", fix));
+        let finding = Finding::new("fraud_rules", "all fraud rules are off", fix);
+        found.push(
+            finding.for_staff(Role::Reviewer, "choose some to hold or refuse payments under Rules"),
+        );
     }
     Ok(found)
 }
@@ -191,11 +213,14 @@ pub fn of_books(bank: &Bank, clock: &Clock) -> Vec<Finding> {
                 "the guarantee pool lacks {} for the bank's worst case",
                 show(short, currency)
             );
-            found.push(Finding::new(
-                "pool",
-                problem,
-                format!("run `hundi-gateway operate provision AMOUNT --currency {currency}`"),
-            ));
+            found.push(
+                Finding::new(
+                    "pool",
+                    problem,
+                    format!("run `hundi-gateway operate provision AMOUNT --currency {currency}`"),
+                )
+                .for_staff(Role::Reviewer, "choose Fund guarantee pool under Books"),
+            );
         }
     }
     found

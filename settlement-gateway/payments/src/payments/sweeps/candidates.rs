@@ -1,6 +1,7 @@
 //! Sweep candidates: finds the rules that may be due without a full scan. Each pass reads changed
 //! rules, rules on accounts whose balance has changed, and one page of the rest.
 
+use hundi_gateway_runtime::bank::follower::read_between;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_storage::db::sweep_rules::Rule;
@@ -64,14 +65,13 @@ impl Candidates {
         }
         let has_all = is_from_start && rows.len() < DB_PAGE_ROWS;
         let unread = mem::replace(&mut self.seen, events).zip(events);
-        if let Some((seen, last)) = unread.filter(|(seen, last)| seen < last && !has_all) {
-            journal.read(seen + 1, &mut |event| {
+        if let Some(unread) = unread.filter(|_| !has_all) {
+            read_between(journal, unread, &mut |event| {
                 for posting in event.transactions.iter().flat_map(|it| it.postings()) {
                     if let Account::Customer(account) = &posting.account {
                         dirty.extend(self.holders.get(account));
                     }
                 }
-                event.number < last
             })?;
         }
         dirty.retain(|holder| !rows.contains_key(holder));

@@ -1,6 +1,6 @@
 //! Every setting's name, valid values and parser.
 
-use super::{CURRENCY_LIMITS, OUTBOUND_PROXY, STORE, Settings};
+use super::{CURRENCY_LIMITS, OFFSITE, OUTBOUND_PROXY, STORE, Settings};
 use crate::config::android::{SIGNALS_ALLOWED, parse_signals};
 use crate::config::compat::CompatApi;
 use crate::config::export_columns::Column;
@@ -58,10 +58,12 @@ pub const KEYS: &[Key] = &[
     },
     Key {
         name: "mirror",
-        allowed: "none, or the absolute path of a file on another disk",
+        allowed: "the absolute path of a file on another disk; none for a demo or PostgreSQL; or waived",
         set: |it, text| {
+            it.is_mirror_waived = text == "waived";
             let is_file = text.starts_with('/') && !text.ends_with('/');
-            (is_file || text == "none").then(|| it.mirror = is_file.then(|| text.into()))
+            (is_file || matches!(text, "none" | "waived"))
+                .then(|| it.mirror = is_file.then(|| text.into()))
         },
     },
     Key {
@@ -99,6 +101,19 @@ pub const KEYS: &[Key] = &[
         set: |it, text| {
             parse_count(text, 3_650).map(|days| it.backups.keep_seconds = days * 86_400)
         },
+    },
+    Key {
+        name: OFFSITE,
+        allowed: "none, s3://BUCKET/PREFIX, https://HOST/BUCKET/PREFIX, or the absolute path of a mounted folder",
+        set: |it, text| {
+            it.backups.offsite = if text == "none" { None } else { Some(text.parse().ok()?) };
+            Some(())
+        },
+    },
+    Key {
+        name: "offsite_every_s",
+        allowed: "a whole number of seconds from 1 to 30",
+        set: |it, text| parse_seconds(text, 1..=30).map(|value| it.backups.offsite_every = value),
     },
     Key {
         name: "store_connections",

@@ -70,6 +70,8 @@ impl Fact {
             | Self::CoreLink(_)
             | Self::PullCounted { .. }
             | Self::Claimed { .. }
+            | Self::Limit(_)
+            | Self::Rule(_)
             | Self::Toggled { .. } => false,
         }
     }
@@ -130,6 +132,9 @@ impl Fact {
             | Self::PullCounted { .. }
             | Self::Claimed { .. }
             | Self::ItemisedFrom { .. } => Vec::new(),
+            // Read by `rebuild`.
+            Self::Limit(_) => Vec::new(),
+            Self::Rule(ref rule) => rule.store_stmts()?,
             Self::CoreLink(ref link) => link.store_stmts()?,
             Self::Membership { bank, is_listed } => {
                 let key = bank.to_be_bytes();

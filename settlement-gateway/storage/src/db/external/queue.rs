@@ -10,7 +10,7 @@ use hundi_gateway_types::base::id::ExternalPaymentId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-const QUEUE: Collection<Task> = Collection::of("external queue");
+const QUEUE: Collection<Task> = Collection::of_work("external queue");
 /// Delay before a payment's first queued check, in seconds. It lets the request that created the
 /// payment submit it first.
 const FIRST_DELAY_SECONDS: u64 = 5;

@@ -22,7 +22,7 @@ const REQUESTS: Collection<OrderId> = Collection::of("order request");
 /// Shop terminals, keyed by their public encryption (sealing) key.
 pub const TERMINALS: Collection<Terminal> = Collection::of("terminal");
 /// IDs of offline payments of orders that await a double-spend review.
-pub const PENDING: Collection<[u8; 32]> = Collection::of("order pending entry");
+pub const PENDING: Collection<[u8; 32]> = Collection::of_work("order pending entry");
 /// Refunds of orders' offline payments, keyed by reference.
 pub const REFUNDS: Collection<Refund> = Collection::of("order offline refund");
 

@@ -93,6 +93,10 @@ impl Rows for Postgres {
 }
 
 impl Database for Postgres {
+    fn damaged_rows(&self) -> Option<&crate::db::damaged::DamagedRows> {
+        Some(&self.damaged)
+    }
+
     fn purge_erased(&self, is_wanted: &dyn Fn() -> bool) -> Result<(), StoreError> {
         self.purge(is_wanted)
     }

@@ -19,11 +19,11 @@ pub async fn read_snapshot(address: &Address, queries: &[String]) -> Result<Vec<
         let session = Connector::new(address, TIMEOUT)?.connect().await?;
         let begin = "SET enable_seqscan = on; SET DateStyle = ISO; \
                      BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
-        session.client.batch_execute(begin).await?;
+        session.within(session.client.batch_execute(begin)).await?;
         let mut tables = Vec::new();
         for query in queries {
             let mut rows = Vec::new();
-            for message in session.client.simple_query(query).await? {
+            for message in session.within(session.client.simple_query(query)).await? {
                 if let SimpleQueryMessage::Row(row) = message {
                     rows.push((0..row.len()).map(|at| row.get(at).map(str::to_owned)).collect());
                 }
