@@ -198,10 +198,11 @@ fn compose_service_commands_start_two_healthy_gateways() {
         assert!(migrates(migrate, volumes, &set, &store), "{store}");
 
         // Without PostgreSQL, each gateway has books of its own.
-        let mut books = service.clone();
-        *books.as_mapping_get_mut("command").unwrap() =
-            Yaml::load_from_str("[init, --books]").unwrap().remove(0);
-        assert!(play(&books, volumes, &set).status().unwrap().success());
+        let script = play(service, volumes, &set);
+        let mut books = Command::new(script.get_program());
+        books.args(script.get_args().filter(|it| *it != "run")).args(["init", "--books"]);
+        books.envs(script.get_envs().filter_map(|(name, value)| Some((name, value?))));
+        assert!(books.current_dir(volumes.join(name)).status().unwrap().success());
 
         let free = unused();
         set.insert("HUNDI_GATEWAY_MONITORING".into(), free.clone());

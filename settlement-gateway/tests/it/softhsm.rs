@@ -306,7 +306,7 @@ fn systemd_unit_starts_gateway_and_keeps_rotated_key() {
     let scene = Scene::new();
     scene.init(&[]);
     let directory = scene.dir.to_str().unwrap();
-    let settings = format!("pin_file = \"{}\"\n", scene.path("pin"));
+    let settings = format!("mirror = 'waived'\npin_file = \"{}\"\n", scene.path("pin"));
     std::fs::write(scene.dir.join("gateway.toml"), settings).unwrap();
     let unit = docs("deploy/hundi-gateway.service");
     assert!(!unit.contains("ExecStartPre="), "nothing comes between the directory and the gateway");

@@ -189,9 +189,32 @@ pub struct BankFacts {
     pub rulings: Vec<Ruling>,
     /// The debts that the bank reports, in order. The last list is from the end of the run.
     pub debts: Vec<DebtList>,
+    /// Each replacement of the journal by another copy. All other fields describe the last copy.
+    pub restores: Vec<Restore>,
+}
+
+/// What a bank lost when its journal was replaced by another copy.
+#[derive(Clone, Debug)]
+pub struct Restore {
+    /// Position of the replacement in the run's event order.
+    pub step: u64,
+    /// The outcomes that only the replaced journal had reported.
+    pub answers: Vec<Answer>,
+    /// The items that only the replaced journal had signed.
+    pub signed: Vec<ItemNumber>,
 }
 
 impl BankFacts {
+    /// Returns the outcomes that replaced journals had reported.
+    pub(crate) fn lost_answers(&self) -> impl Iterator<Item = &Answer> {
+        self.restores.iter().flat_map(|it| &it.answers)
+    }
+
+    /// Returns the items that only replaced journals had signed.
+    pub(crate) fn lost_items(&self) -> impl Iterator<Item = &ItemNumber> {
+        self.restores.iter().flat_map(|it| &it.signed)
+    }
+
     /// Returns the customer that owns a key, if it is enrolled here.
     pub(crate) fn customer(&self, author: Author) -> Option<u64> {
         self.holders.iter().find(|holder| holder.author == author).map(|holder| holder.customer)

@@ -15,7 +15,7 @@ use crate::books::{Books, Paid};
 use crate::contradiction::contradict;
 use crate::decoded::DecodedFacts;
 use crate::decrypt::Decryptor;
-use crate::facts::{Arrival, BankFacts};
+use crate::facts::{Answer, Arrival, BankFacts};
 use crate::records::{Author, CLOSE, Entry, Grant, PAYMENT, REFUND, Record, SignedHeader};
 use crate::sealing::{Closed, Plaintext};
 pub(crate) use receipts::{Receipts, ReceivedVerdict};
@@ -315,6 +315,12 @@ impl<'a> Replay<'a, '_, '_> {
         let mut decision =
             Decision { entry, arrival, grant, plaintext, due: Expectation::Unspecified };
         decision.due = self.expectation(&decision);
+        // A restored bank may repeat what it had decided, whatever has changed since.
+        let mut lost = self.bank.lost_answers().filter(|it| it.entry == entry.id);
+        let is_due = |it: &Answer| it.outcome == Some(0) && decision.due == Expectation::Paid;
+        if lost.any(|it| it.outcome.is_some() && !is_due(it)) {
+            decision.due = Expectation::Unspecified;
+        }
         self.record_interval(entry);
         self.intake.order.push(entry.id);
         self.intake.decisions.insert(entry.id, decision);

@@ -121,7 +121,7 @@ pub fn judge(facts: &Facts) -> Result<Vec<Broken>, Refused> {
         broken.extend(rules::framing::two_verdicts(&known, bank));
         broken.extend(rules::loss::check(&known, bank));
         broken.extend(rules::guarantee::check(&known, bank));
-        broken.extend(rules::releases::check(bank));
+        broken.extend(rules::releases::check(&known, bank));
         broken.extend(rules::bank_records::check(&known, bank));
     }
     broken.sort();

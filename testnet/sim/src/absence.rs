@@ -108,7 +108,7 @@ impl World {
         let mut waiting: Vec<(u32, AuthorId)> = self.phones().filter_map(key).collect();
         // A case against an earlier key withholds the limits of all its owner's phones.
         waiting.retain(|(node, key)| {
-            self.has_only_honest_keys(*node) && !self.truth.contradicting.contains(&key.bank)
+            self.has_only_honest_keys(*node) && !self.truth.compromised.contains(&key.bank)
         });
         for (node, _) in &waiting {
             if let Some(customer) = self.node(*node).customer {
@@ -135,7 +135,7 @@ impl World {
         for _ in 0..24 + self.slept_ms / HOUR_MS {
             let now = u64::from(START) + self.now_ms() / 1_000;
             let mut honest =
-                self.hosts.iter().filter(|it| !self.truth.contradicting.contains(&it.number));
+                self.hosts.iter().filter(|it| !self.truth.compromised.contains(&it.number));
             if honest.all(|host| host.time(self.now_ms()) >= now) {
                 return;
             }

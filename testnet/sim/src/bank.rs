@@ -8,7 +8,7 @@ use super::identity::{START, bank};
 use super::payee_notices::SentNotice;
 use super::random::{Purpose, derive_rng};
 use super::recorder;
-use super::restore::OperationsFile;
+use super::restore::{Books, OperationsFile};
 use super::trace::Trace;
 use anyhow::{Context, Result};
 use hundi_auditor::facts::Answer;
@@ -72,10 +72,10 @@ pub(super) struct BankHost {
     entropy: SeededRng,
     verifier: SharedVerifier,
     /// The operator's backup: the journal, and the disk of the gateway node that hosts it.
-    pub(super) backup: Option<(Journal, Image)>,
+    pub(super) backup: Option<(Books, Image)>,
     /// The up-to-date journal that a stale backup replaced. Set only if the simulated operator will
     /// later recover it.
-    pub(super) newer: Option<Journal>,
+    pub(super) newer: Option<Books>,
     /// When an operator last resumed the bank or rebuilt its journal, in Unix seconds.
     pub(super) resumed_at: Option<u32>,
     /// Whether the simulated operator is scheduled to recover this halted bank.
@@ -246,9 +246,14 @@ impl BankHost {
     }
 
     /// Queues the bank's outputs for one input as a pending atomic write.
-    fn store(&mut self, now: u64, outputs: Outputs, answers: Vec<Answer>, trace: &mut Trace) {
+    fn store(&mut self, now: u64, outputs: Outputs, mut answers: Vec<Answer>, trace: &mut Trace) {
         trace.hash_value(&outputs);
         let outcomes = recorder::outcomes(&outputs, now);
+        // A later item of the same submission may have changed a verdict's outcome.
+        answers.retain(|said| {
+            let mut own = outcomes.iter().rev().filter(|it| it.entry == said.entry).skip(1);
+            !own.any(|it| it.outcome == said.outcome)
+        });
         let events = outputs.events.len();
         self.journal.events.extend(outputs.events);
         let (records, notifications) = (outputs.records, outputs.notifications);

@@ -105,20 +105,18 @@ pub(super) struct GroundTruth {
     /// Completed syncs between phones and banks.
     pub(super) contacts: Contacts,
     /// Every spending grant that any bank has durably issued, including those lost in a restore.
-    pub(super) grants: BTreeSet<(AuthorId, Hash)>,
+    pub(super) grants: BTreeSet<(AuthorId, Serial, Hash)>,
 }
 
 impl World {
-    /// Whether restoring another copy of the journal lost the entry's outcome, or lost one of its
-    /// author's spending grants, which is then unfunded.
-    pub(super) fn is_rolled_back(&self, author: &AuthorId, id: &Hash) -> bool {
-        let Some(at) = self.hosts.iter().position(|host| host.number == author.bank) else {
-            return false;
-        };
-        let books = &self.truth.books[at];
-        let issued = self.truth.grants.range((*author, Hash([0; 32]))..=(*author, Hash([255; 32])));
+    /// Whether restoring another copy of the journal lost the entry's outcome, or its spending
+    /// grant, which is then unfunded.
+    pub(super) fn is_rolled_back(&self, known: &ObservedPayment, id: &Hash) -> bool {
+        let at = self.hosts.iter().position(|host| host.number == known.author.bank);
+        let grant = |id| (known.author, known.serial, Hash([id; 32]));
+        let mut issued = self.truth.grants.range(grant(0)..=grant(255));
         self.truth.rolled_back.contains(id)
-            || issued.into_iter().any(|(_, grant)| !books.grants.contains(grant))
+            || at.is_some_and(|at| issued.any(|it| !self.truth.books[at].grants.contains(&it.2)))
     }
 
     /// Whether a payment is still owed, or was denied by staff.

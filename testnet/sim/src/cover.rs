@@ -145,7 +145,7 @@ impl World {
             && !self.truth.books[self.bank_of(node) as usize].reversed.contains(id);
         let times = u8::from(outcome == Some(Outcome::Settled)) + u8::from(is_direct);
         // Only the operations file brings back the payouts that a restore has lost.
-        let is_lost = self.is_rolled_back(&known.author, id) && !self.has_rebuilt_with_file(node);
+        let is_lost = self.is_rolled_back(known, id) && !self.has_rebuilt_with_file(node);
         let is_excused = is_lost
             || self.pays_forgotten_device(id)
             || *status == GuaranteeStatus::Refused(ClaimError::Expired)

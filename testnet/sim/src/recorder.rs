@@ -9,7 +9,7 @@ mod moment;
 
 use super::Invariant;
 use super::world::World;
-use bank::BankRecorder;
+pub(super) use bank::BankRecorder;
 pub(super) use bank::{answers, outcomes};
 use hundi_auditor::facts::{Acceptance, Departure, Facts, ItemNumber, Signing, Stop};
 use hundi_auditor::records::Author;

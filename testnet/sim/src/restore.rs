@@ -11,9 +11,11 @@ mod operations;
 pub(super) use operations::OperationsFile;
 
 use super::Invariant;
+use super::bank::Journal;
 use super::check::ObservedJournal;
 use super::event::Event;
 use super::identity::START;
+use super::recorder::BankRecorder;
 use super::world::World;
 use hundi_engine::Control;
 use hundi_journal::input::Input;
@@ -25,12 +27,15 @@ const OPERATOR_MS: u64 = 300_000;
 /// of records that a run signs.
 const RESUMES_MAX: u32 = 100_000;
 
+/// A copy of a bank's journal, with the auditor's trace of it.
+pub(super) type Books = (Journal, BankRecorder);
+
 impl World {
     /// Backs up a bank's journal and the disk of the gateway that hosts it.
     pub(super) fn back_up_bank(&mut self, bank: u32) {
         let host = &mut self.hosts[bank as usize];
         let image = self.nodes[bank as usize].device.disk.image();
-        host.backup = Some((host.durable(), image));
+        host.backup = Some(((host.durable(), self.recorder.copy_bank(bank)), image));
     }
 
     /// Crashes a bank, and replaces its journal and its gateway's disk with the backup.
@@ -59,9 +64,9 @@ impl World {
         self.rebuild_journal(bank);
     }
 
-    fn replace_journal(&mut self, bank: u32, books: super::bank::Journal) -> super::bank::Journal {
+    fn replace_journal(&mut self, bank: u32, (journal, trace): Books) -> Books {
         let host = &mut self.hosts[bank as usize];
-        let replaced = host.replace_journal(books);
+        let replaced = (host.replace_journal(journal), self.recorder.restore_bank(bank, trace));
         let mut books = ObservedJournal::new(self.network.id(), host.number);
         // Set this before replaying the events, because the restored journal may also have paid
         // entries that an earlier journal settled.

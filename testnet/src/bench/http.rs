@@ -1,6 +1,6 @@
-//! Compares HTTP payment throughput with another gateway binary, with event subscribers, and with a
-//! journal mirror. The four cases alternate, so that drift in machine speed affects them equally.
-//! Finally, times restoring the mirrored bank after the loss of its journal.
+//! Compares HTTP payment throughput with another gateway binary, with event subscribers, with a
+//! journal mirror, and with an off-site copy of that. The cases alternate, so that drift in machine
+//! speed affects them equally. Finally, times restoring each copy.
 
 use super::crowd::with_followers;
 use super::customer_api::{Login, PhaseStats, add_customers, hundredths, init, pay, start};
@@ -11,6 +11,8 @@ use crate::town::progress::Progress;
 use crate::town::report::Report;
 use anyhow::Result;
 use clap::{Args, value_parser};
+use hundi_gateway_runtime::recovery::encrypted::make_identity;
+use hundi_kit::wait::poll_until;
 use serde_json::{Value, json};
 use std::fs;
 use std::net::SocketAddr;
@@ -33,7 +35,7 @@ pub struct HttpArgs {
     #[arg(long, value_name = "N", default_value_t = 7, value_parser = value_parser!(u8).range(1..))]
     rounds: u8,
     /// Duration of each measurement, in seconds.
-    #[arg(long, value_name = "N", default_value_t = 8, value_parser = value_parser!(u64).range(1..=3_600))]
+    #[arg(long, value_name = "N", default_value_t = 10, value_parser = value_parser!(u64).range(1..=3_600))]
     seconds: u64,
     /// Directory for the journal's mirror copy, to put it on another disk. Defaults to the
     /// journal's disk.
@@ -65,9 +67,17 @@ impl Bank {
         pay(&self.gateway, self.address, &self.logins, Duration::from_secs(seconds), key_prefix)
     }
 
+    /// Waits until the off-site copy has every change so far.
+    fn wait_for_copy(&self) -> Result<()> {
+        let status = || self.gateway.client().get::<Value>("/v1/status");
+        let now = status()?["time"].as_u64();
+        let is_copied = || Ok(status()?["protection"]["offsite_until"].as_u64() > now);
+        poll_until("the off-site copy", is_copied)
+    }
+
     /// Kills the gateway and restores it into a directory that has only its keys and settings.
     /// Returns how long `restore` took, and whether the balances match.
-    fn restore(self, binary: &Path) -> Result<(Duration, bool)> {
+    fn restore(self, binary: &Path, source: &[&str]) -> Result<(Duration, bool)> {
         let books = |gateway: &Process| gateway.client().get::<Value>("/v1/books");
         let before = books(&self.gateway)?;
         self.gateway.kill()?;
@@ -79,7 +89,7 @@ impl Bank {
             fs::rename(lost.join(name), home.join(name))?;
         }
         let begun = Instant::now();
-        let _report: Value = run_json(binary, &home, &["restore"])?;
+        let _report: Value = run_json(binary, &home, &[&["restore"], source].concat())?;
         let took = begun.elapsed();
         let after = books(&start(binary, &home)?.0)?;
         Ok((took, after["currencies"] == before["currencies"]))
@@ -99,33 +109,58 @@ pub fn run(args: &HttpArgs) -> Result<Report> {
     let open = |settings: &str| Bank::open(&own, args.customers, settings);
     let (current, watched) = (open("")?, open("")?);
     let mirrored = open(&format!("mirror = {:?}\n", disk.path().join("mirror")))?;
-    let (mut rounds, mut due, mut received, mut restored) = (Vec::new(), 0, 0, 0);
+    let [second, far, key] = ["second", "far", "key"].map(|it| disk.path().join(it));
+    [&second, &far].into_iter().try_for_each(fs::create_dir)?;
+    let shipping = open(&format!(
+        "mirror = {:?}\noffsite = {far:?}\nbackup_recipients = {:?}\n",
+        second.join("mirror"),
+        make_identity(&key)?
+    ))?;
+    shipping.wait_for_copy()?;
+    let (mut rounds, mut due, mut received, mut restored, mut shipped) = (Vec::new(), 0, 0, 0, 0);
     for round in 0..args.rounds {
         let pay = |bank: &Bank| bank.pay(args.seconds, &round.to_string());
         let (before, alone, with_mirror) = (pay(&baseline)?, pay(&current)?, pay(&mirrored)?);
+        let with_copy = pay(&shipping)?;
+        // The last upload must not slow the next case.
+        shipping.wait_for_copy()?;
         let (followed, events) =
             with_followers(&runtime, watched.address, &watched.logins, || pay(&watched))?;
         (due, received) = (due + 2 * followed.count, received + events);
-        restored += with_mirror.count;
-        rounds.push([before.per_s, alone.per_s, followed.per_s, with_mirror.per_s]);
+        (restored, shipped) = (restored + with_mirror.count, shipped + with_copy.count);
+        rounds.push([
+            before.per_s,
+            alone.per_s,
+            followed.per_s,
+            with_mirror.per_s,
+            with_copy.per_s,
+        ]);
     }
-    let median = |of: fn(&[u64; 4]) -> u64| {
+    let median = |of: fn(&[u64; 5]) -> u64| {
         let mut values: Vec<u64> = rounds.iter().map(of).collect();
         *values.select_nth_unstable(rounds.len() / 2).1
     };
     drop((baseline, current, watched));
-    let (restore_time, is_exact) = mirrored.restore(&own)?;
+    let (restore_time, is_exact) = mirrored.restore(&own, &[])?;
+    fs::rename(&second, disk.path().join("lost"))?;
+    let [far, key] = [far, key].map(|it| it.display().to_string());
+    let (offsite_time, is_copy_exact) = shipping.restore(&own, &[&far, "--identity", &key])?;
     let mut expectations = Expectations::default();
     expectations.equal("restored_books_are_equal", &true, &is_exact);
+    expectations.equal("offsite_books_are_equal", &true, &is_copy_exact);
     expectations.equal("events_received", &due, &received);
     let facts = json!({
         "baseline_per_s": median(|it| it[0]),
         "per_s": median(|it| it[1]),
         "followed_per_s": median(|it| it[2]),
         "mirrored_per_s": median(|it| it[3]),
+        "offsite_per_s": median(|it| it[4]),
         "baseline_ratio": hundredths(median(|it| it[1] * 100 / it[0].max(1))),
         "followed_ratio": hundredths(median(|it| it[2] * 100 / it[1].max(1))),
         "mirrored_ratio": hundredths(median(|it| it[3] * 100 / it[1].max(1))),
+        "offsite_to_mirrored_ratio": hundredths(median(|it| it[4] * 100 / it[3].max(1))),
+        "offsite_payments": shipped,
+        "offsite_restore_ms": offsite_time.as_millis(),
         "restored_payments": restored,
         "restore_ms": restore_time.as_millis(),
         "rounds": rounds,

@@ -94,7 +94,10 @@ impl Rebuild<'_, '_> {
                 };
                 let rejection = self.work.lost_rejection(&held.entry.id(), header);
                 let said = log.checkpointed_outcome(&held.entry, rejection, &chain);
-                if said.is_none() && !log.checkpoints.is_empty() {
+                // An entry that this journal still lacked at its deadline did not come in time.
+                let is_late =
+                    self.work.bank.find_grant(key, serial).is_some_and(|it| it.claims_ended);
+                if said.is_none() && (is_late || !log.checkpoints.is_empty()) {
                     let in_time = until.saturating_sub(1).min(self.until);
                     self.unsaid.push((in_time, held));
                     continue;

@@ -24,15 +24,13 @@ impl Work<'_> {
         waiting
     }
 
-    /// Whether a settled entry pays a key that was never enrolled. Keys whose enrolment was lost in
-    /// a restore are excluded, because they can be recovered.
+    /// Whether a settled entry pays a key that was never enrolled. Books that have lost records
+    /// cannot tell such a key from a forgotten one, so they hold its payments for staff.
     fn is_suspended(&self, entry: &EntryState) -> bool {
         let payee = entry.opened.map(|opened| opened.payee());
         entry.standing == EntryStatus::Decided(Outcome::Settled)
-            && payee.is_some_and(|payee| {
-                matches!(self.account_of(&payee), Account::Suspense(_))
-                    && !self.state().lost.contains(&payee.key)
-            })
+            && self.state().acknowledged.is_empty()
+            && payee.is_some_and(|payee| matches!(self.account_of(&payee), Account::Suspense(_)))
     }
 
     /// Returns the grant's payments in suspense to the payer.

@@ -1,6 +1,6 @@
 //! Settlement postings: moves an entry's amount from its grant's reserve to the payee.
 
-use crate::books::account::Account;
+use crate::books::account::{Account, CustomerId};
 use crate::books::transaction::{Key, Side, Transaction};
 use crate::state::event::Change;
 use crate::state::{EntryContent, Source};
@@ -25,7 +25,7 @@ impl Work<'_> {
                 Some(debt) => self.owe(debt),
                 None => self.contest(id),
             }
-        } else if self.is_late(header)
+        } else if (self.is_late(header) || self.may_be_released(header))
             && self.may_be_owed(header)
             && !self.was_paid_out(&id, header)
         {
@@ -54,11 +54,21 @@ impl Work<'_> {
         self.state().books.check(&transaction).is_ok().then_some((transaction, sum))
     }
 
+    /// Whether books that have lost records may have closed the grant without counting this entry.
+    fn may_be_released(&self, header: &Header) -> bool {
+        let grant = self.state().grant(&header.author.key, header.serial);
+        !self.state().acknowledged.is_empty() && grant.is_some_and(|it| it.closed)
+    }
+
     /// Whether a restore lost this settled entry, and staff have paid out what was earmarked for it.
     fn was_paid_out(&self, id: &Hash, header: &Header) -> bool {
         let grant = self.state().grant(&header.author.key, header.serial);
+        // The reserve is also short if it was released before the bank learned of the loss.
+        let parties = |byte| (header.author.key, header.serial, CustomerId([byte; 16]));
+        let mut pay_outs = self.state().lost_sales.range(parties(0)..=parties(u8::MAX));
         self.was_settled(id, header)
             && grant.is_some_and(|it| self.reserve(&header.author.key, it) < it.missing)
+            && pay_outs.any(|(_, it)| it.unmatched > 0)
     }
 
     pub(crate) fn settle(&mut self, id: Hash, header: &Header, opened: EntryContent) {

@@ -417,3 +417,46 @@ fn late_payment_lost_in_a_restore_settles_again() {
     restored.submit(CLAIM_UNTIL + 20 * DAY, &[&made.item, &made.item]);
     assert_eq!(restored.held([1, 2]), [70, 30]);
 }
+
+#[test]
+fn payer_pays_a_lost_sale_whose_reserve_was_released_before_the_bank_knew() {
+    let (mut world, payer, mut log, [payee, _], mut restored) = village(100);
+    let made = log.pay(&payer, &payee, 30);
+    world.submit_one(&made.item);
+    restored.handle(CLAIM_UNTIL + 20 * DAY, Input::Tick);
+    assert_eq!(restored.held([1, 2]), [100, 0]);
+    restored.meet(&world, &payer);
+    restored.submit(CLAIM_UNTIL + 20 * DAY, &[&made.item]);
+    assert_eq!(restored.held([1, 2]), [70, 30]);
+}
+
+#[test]
+fn sale_of_a_forgotten_shop_is_held_and_not_returned() {
+    let (mut world, payer, mut log, [payee, _], mut restored) = village(100);
+    let shop = world.enrol(customer(4), 4);
+    let made = [&payee, &shop].map(|payee| log.pay(&payer, payee, 30));
+    world.submit_one(&made[0].item);
+    restored.meet(&world, &payer);
+    restored.submit(START, &[&made[0].item, &made[1].item]);
+    for days in 0..20 {
+        restored.handle(CLAIM_UNTIL + days * DAY, Input::Tick);
+    }
+    let held = restored.bank.books().held(Account::Suspense(shop.author), inr());
+    assert_eq!((restored.held([1, 2]), held.minor()), ([40, 30], 30));
+}
+
+#[test]
+fn payer_pays_a_lost_sale_under_a_grant_that_the_restored_bank_has_closed() {
+    let (mut world, payer, mut log, [payee, _], mut restored) = village(100);
+    let made = [30, 20].map(|amount| log.pay(&payer, &payee, amount));
+    world.submit(&[&made[0].item, &made[1].item]);
+    // The newest checkpoint no longer lists the first grant.
+    world.tick_at(CLAIM_UNTIL + 20 * DAY);
+    (log.serial, log.total) = (world.grant(&payer, 1, 0), 0);
+    world.submit_one(&log.pay(&payer, &payee, 1).item);
+    restored.meet(&world, &payer);
+    for made in &made {
+        restored.submit(START, &[&made.item]);
+    }
+    assert_eq!(restored.held([1, 2]), [50, 50]);
+}

@@ -11,7 +11,7 @@ use std::fs;
 #[test]
 fn restore_needs_only_the_mirror_and_every_current_key() {
     for role in ["issue", "settle", "sealing"] {
-        let bank = Bank::new().with_operations_file();
+        let bank = Bank::new();
         json(&bank.dir, &["key", "rotate", role]);
         let (process, api) = bank.start();
         let ((mut asha, _), (till, shop)) =
@@ -24,7 +24,7 @@ fn restore_needs_only_the_mirror_and_every_current_key() {
         fails(&bank.dir, &["restore"], 2, "key rotate");
 
         bank.shell("rm -r bank/*; mv newest bank/keys");
-        assert_eq!(json(&bank.dir, &["restore", bank.mirror.to_str().unwrap()])["complete"], true);
+        assert_eq!(json(&bank.dir, &["restore", bank.mirror.to_str().unwrap()])["stopped"], false);
         let (_process, api) = bank.start();
         api.submit(&[asha.pay(&till, 80).item]);
         assert_eq!(balance(&api, &shop), 80, "{role}");

@@ -32,7 +32,9 @@ fn command_status_and_metrics_agree_whether_running_or_stopped() {
     let metrics = String::from_utf8(api.download("/metrics")).unwrap();
     assert!(metrics.contains("doctor_findings{check=\"staff\"} 1"), "{metrics}");
     process.terminate().unwrap();
-    assert_eq!(examine(&bank), running);
+    let stopped = examine(&bank);
+    assert_eq!(stopped["passed"], json!(["books", "disks", "clock", "mesh", "pool"]));
+    assert_eq!(stopped["findings"], running["findings"]);
 
     bank.set("staff_day_max = 'none'");
     assert!(problems(&bank, "staff").contains("one employee can credit any total"));

@@ -4,6 +4,7 @@ use super::{Bank, report};
 use crate::command_line::{fails, json};
 use crate::gateway::{balance, open, until};
 use hundi_gateway_runtime::recovery::encrypted::make_identity;
+use hundi_kit::files::{configure, write_stub_wallet};
 use hundi_kit::wait::wait_for;
 use serde_json::{Value, json};
 use std::fs;
@@ -48,6 +49,10 @@ fn mirror_with_a_cut_log_restores_stopped() {
 #[test]
 fn rebuild_keeps_later_limits_and_rules_and_imports_nobody_twice() {
     let bank = Bank::new().with_operations_file();
+    let page = write_stub_wallet(bank.path("page").as_ref()).unwrap();
+    for dir in ["bank", "kept"] {
+        configure(bank.path(dir).as_ref(), &format!("{page}public = '127.0.0.1:0'")).unwrap();
+    }
     let (process, api) = bank.start();
     let [asha, ravi] = [("Asha", 11), ("Ravi", 12)].map(|(name, seed)| {
         let author = open(&api, name, seed, 500_000, 1).0.author.to_string();
@@ -62,6 +67,9 @@ fn rebuild_keeps_later_limits_and_rules_and_imports_nobody_twice() {
     fs::write(&members, "name,phone\nChitra,+91 98765 43210\n").unwrap();
     let import = ["import", "csv", &members];
     json(&bank.dir, &import);
+    let accounts = api.read("/v1/accounts");
+    let chitra = accounts["accounts"].as_array().unwrap().iter().find(|it| it["name"] == "Chitra");
+    json(&bank.dir, &["account", "fund", chitra.unwrap()["account"].as_str().unwrap(), "100"]);
     let limits = |all: Value| {
         let all = all["limits"].as_array().unwrap().iter();
         Vec::from_iter(all.map(|it| (it["author"].clone(), it["limit_minor"].clone())))

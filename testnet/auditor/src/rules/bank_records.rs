@@ -21,7 +21,7 @@ pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
             found.push(violation(Invariant::BankRecords, what, &id));
         }
     }
-    let paid = paid_under(bank);
+    let paid = paid_under(known, bank);
     for (id, checkpoint) in newest(known, &bank.facts.signed).into_values() {
         found.extend(settled_as_booked(&paid, &id, checkpoint));
         found.extend(names_as_booked(bank, &id, checkpoint));
@@ -78,12 +78,20 @@ fn newest<'a>(
 }
 
 /// Returns the total paid for the log entries of each spending grant, by author and serial number.
-fn paid_under(bank: &Bank<'_>) -> BTreeMap<(Author, u16), i128> {
+/// It includes what only a replaced journal has paid.
+fn paid_under(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> BTreeMap<(Author, u16), i128> {
     let mut under = BTreeMap::new();
     for (id, paid) in &bank.books.paid {
         if let Some(decision) = bank.intake.decisions.get(id) {
             let header = &decision.entry.header;
             *under.entry((header.author, header.serial)).or_default() += paid.peak;
+        }
+    }
+    let lost = bank.facts.lost_answers().filter(|it| it.outcome == Some(SETTLED));
+    for (id, amount) in BTreeMap::from_iter(lost.map(|it| (it.entry, it.amount))) {
+        if let Some(header) = known.entry(&id).map(|it| &it.header) {
+            let missing = i128::from(amount) - bank.books.paid(&id).peak;
+            *under.entry((header.author, header.serial)).or_default() += missing.max(0);
         }
     }
     under

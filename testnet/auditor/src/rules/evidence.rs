@@ -117,6 +117,7 @@ pub(crate) fn check_frozen(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Bro
         .facts
         .signed
         .iter()
+        .chain(bank.facts.lost_items())
         .filter_map(|number| match &known.verified_item(*number)?.record {
             Record::Freeze(freeze) => Some(freeze.author),
             _ => None,

@@ -1,6 +1,7 @@
 //! Checks payments that reach a bank after their claim deadline or are spent twice, following the
 //! specification's "Late payments" section: each is paid once from its payer's account, or is owed.
 
+use super::exactly_once::{RETURNED, SETTLED};
 use super::honest_loss::{honestly_accepted, is_waived};
 use super::loss::is_payee_account;
 use super::violation;
@@ -82,12 +83,17 @@ fn may_be_held(bank: &Bank<'_>, decision: &Decision<'_>) -> bool {
 fn wrongly_charged(bank: &Bank<'_>, decision: &Decision<'_>) -> Option<&'static str> {
     let (id, grant, payee) = (decision.entry.id, decision.grant?, decision.payee()?);
     let paid = bank.books.paid(&id);
+    // What a replaced journal had paid is paid again, however late and without staff.
+    let mut lost = bank.facts.lost_answers().filter(|it| it.entry == id);
+    let is_repeat = lost.any(|it| matches!(it.outcome, Some(SETTLED | RETURNED)));
     if !paid.is_charged {
-        return (decision.is_late() && paid.peak > 0)
+        return (decision.is_late() && paid.peak > 0 && !is_repeat)
             .then_some("came late, and was not paid by its payer's account");
     }
     let is_cheats = bank.intake.contradicted.contains_key(&grant.author);
-    let is_early = paid.clock_s < grant.claim_until;
+    // It may have come late to a replaced journal, whose time was further on.
+    let is_early =
+        paid.clock_s < grant.claim_until && bank.facts.lost_answers().all(|it| it.entry != id);
     if is_early && !is_cheats {
         return Some("charged to an account while its reserve was due");
     }
@@ -97,7 +103,7 @@ fn wrongly_charged(bank: &Bank<'_>, decision: &Decision<'_>) -> Option<&'static 
     let mut rulings = bank.facts.rulings.iter();
     let is_approved = rulings.any(|it| it.entry == id && it.charged && it.step < paid.step)
         || bank.facts.payouts.iter().any(|it| it.entry == id && it.step < paid.step);
-    if (is_early || needs_staff(bank, decision)) && !is_approved {
+    if (is_early || needs_staff(bank, decision)) && !is_approved && !is_repeat {
         return Some("charged without the staff's decision");
     }
     let is_payees =

@@ -6,22 +6,43 @@ use super::honest_loss::honestly_accepted;
 use super::violation;
 use crate::decoded::DecodedFacts;
 use crate::facts::Visit;
-use crate::records::{CLOSE, Header, Record};
+use crate::records::{Author, CLOSE, Entry, Header, Record};
 use crate::run::{Bank, Broken, Invariant};
+use std::collections::BTreeSet;
 
 /// Checks every honest phone that has visited this bank.
 pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
+    // Only staff can repair a lost enrolment, or one that a halted bank has refused.
+    let lost_grants = lost_grants(known, bank);
+    let is_forgotten = |author: Author| {
+        lost_grants.contains(&(author, 0))
+            || !bank.facts.restores.is_empty() && bank.facts.customer(author).is_none()
+    };
+    // Phones need not keep answered entries, and the bank takes none under a grant that it lacks.
+    // The frontier then stays before them.
+    let answered = BTreeSet::from_iter(bank.facts.lost_answers().map(|it| it.entry));
+    let is_lost = |entry: &Entry| {
+        let grant = (entry.header.author, entry.header.serial);
+        !bank.intake.decisions.contains_key(&entry.id)
+            && (answered.contains(&entry.id)
+                || lost_grants.contains(&grant) && !bank.intake.grants.contains_key(&grant))
+    };
+    let signed = known.facts.signings.iter().filter_map(|it| known.entry(&known.item(it.item)?.id));
+    let gaps = BTreeSet::from_iter(signed.filter(|it| is_lost(it)).map(|it| it.header.author));
     let visits = known.facts.visits.iter().filter(|it| {
-        it.author.bank == bank.facts.number && known.facts.honest.contains(&it.author)
+        it.author.bank == bank.facts.number
+            && known.facts.honest.contains(&it.author)
+            && !is_forgotten(it.author)
     });
     let mut found = Vec::new();
-    for visit in visits.clone() {
+    for visit in visits.clone().filter(|it| !gaps.contains(&it.author)) {
         let wrong = shortfall(known, visit);
         found.extend(wrong.map(|what| violation(Invariant::Allowance, what, &[visit.author.key])));
     }
     let accepted = honestly_accepted(known);
     for one in known.facts.acceptances.iter().filter(|it| accepted.contains(&it.entry)) {
-        let payer = known.entry(&one.entry).map(|entry| entry.header.author);
+        let entry = known.entry(&one.entry).filter(|it| !is_lost(it));
+        let payer = entry.map(|it| it.header.author);
         let Some(payer) = payer.filter(|it| it.bank == bank.facts.number) else { continue };
         let was_presented = visits.clone().any(|it| [payer, one.payee].contains(&it.author));
         if was_presented && !bank.intake.decisions.contains_key(&one.entry) {
@@ -30,6 +51,15 @@ pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
         }
     }
     found
+}
+
+/// Returns the author and serial number of each grant that a replaced journal had issued.
+fn lost_grants(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> BTreeSet<(Author, u16)> {
+    let grants = bank.facts.lost_items().filter_map(|it| match &known.item(*it)?.record {
+        Record::Grant(grant) => Some((grant.author, grant.serial)),
+        _ => None,
+    });
+    grants.collect()
 }
 
 /// Describes what a phone lacks of its allowance, judging by the records that it holds.

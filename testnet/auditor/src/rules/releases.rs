@@ -3,6 +3,7 @@
 
 use super::violation;
 use crate::books::Release;
+use crate::decoded::DecodedFacts;
 use crate::run::{Bank, Broken, Invariant};
 
 /// Checks that no reserve is released too early.
@@ -11,8 +12,9 @@ use crate::run::{Bank, Broken, Invariant};
 /// remainder must cover its unsettled payments. Bearer and double-spent grants are never released
 /// early. After a double spend, reserves stay locked until all of the author's claim periods have
 /// ended.
-pub(crate) fn check(bank: &Bank<'_>) -> Vec<Broken> {
-    let early = bank.books.releases.iter().filter_map(|release| {
+pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
+    let releases = bank.books.releases.iter().filter(|it| !had_ended(known, bank, it));
+    let early = releases.filter_map(|release| {
         let why = too_early(bank, release)?;
         let what = format!(
             "{} of serial {} released at {}, {why}",
@@ -21,6 +23,12 @@ pub(crate) fn check(bank: &Bank<'_>) -> Vec<Broken> {
         Some(violation(Invariant::LossRule, what, &[release.author.key]))
     });
     early.collect()
+}
+
+/// Returns whether a replaced journal had seen the author spend under a later grant.
+fn had_ended(known: &DecodedFacts<'_>, bank: &Bank<'_>, release: &Release) -> bool {
+    let mut lost = bank.facts.lost_answers().filter_map(|it| known.entry(&it.entry));
+    lost.any(|it| it.header.author == release.author && it.header.serial > release.serial)
 }
 
 fn too_early(bank: &Bank<'_>, release: &Release) -> Option<&'static str> {

@@ -179,8 +179,8 @@ impl World {
         })
     }
 
-    /// Whether the payee's bank resumed from a backup that lacks the payee's enrolment. It can then
-    /// neither pay nor notify that device.
+    /// Whether the payee's bank resumed from a backup that lacks the payee's enrolment. It then
+    /// holds the device's sales for staff, and cannot notify it.
     pub(in super::super) fn pays_forgotten_device(&self, id: &Hash) -> bool {
         let mut payees = self.truth.books.iter().filter_map(|it| it.knowledge.payees.get(id));
         payees.any(|payee| {
@@ -219,7 +219,8 @@ impl World {
         let excused = excused
             || known.accepted_by != now
             || !now.is_some_and(|key| self.is_honest_key(&key))
-            || self.truth.contradicting.contains(&host.number);
+            || self.truth.compromised.contains(&host.number)
+            || self.is_rolled_back(known, id);
         if excused {
             return None;
         }

@@ -81,7 +81,7 @@ impl World {
             );
             match &event.change {
                 Change::GrantIssued { grant, id, .. } => {
-                    self.truth.grants.insert((grant.author, *id));
+                    self.truth.grants.insert((grant.author, grant.serial, *id));
                 }
                 Change::PaidProvisionally { from_guarantee, .. } => {
                     self.counters.guaranteed += from_guarantee.minor();

@@ -305,7 +305,7 @@ impl World {
             known.accepted_by.is_some() && known.accepted_by == known.payee.and_then(key_of);
         let has_copy = accepted || known.signed && kept == Some(known.author);
         let other_books = self.truth.compromised.contains(&known.author.bank);
-        if !has_copy || !known.is_payment || other_books || self.is_rolled_back(&known.author, id) {
+        if !has_copy || !known.is_payment || other_books || self.is_rolled_back(known, id) {
             return None;
         }
         let unsettled = |what: &str| Some((Invariant::NoLoss, format!("payment {id} {what}")));
@@ -314,7 +314,6 @@ impl World {
             None => return unsettled("has not reached its bank"),
             Some(Outcome::Settled) => {}
             Some(Outcome::Returned | Outcome::RejectedRefused) if self.may_refuse(known) => {}
-            Some(Outcome::Returned) if self.pays_forgotten_device(id) => {}
             Some(Outcome::RejectedFrozen) if kept != Some(known.author) => {}
             Some(Outcome::Contested | Outcome::RejectedLate)
                 if self.reached_late(&known.author, id)
@@ -490,7 +489,7 @@ impl World {
         known: &ObservedPayment,
     ) -> Option<(Invariant, String)> {
         let payee_honest = known.payee.is_some_and(|it| self.nodes[it as usize].is_honest());
-        let taken_back = self.is_rolled_back(&known.author, id);
+        let taken_back = self.is_rolled_back(known, id);
         if known.accepted_by.is_none() || !known.is_payment || !payee_honest || taken_back {
             return None;
         }

@@ -7,8 +7,8 @@ use super::super::identity::{START, bank};
 use super::super::world::World;
 use super::{ITEM_ENTRY, ITEM_PROOF, ITEM_RECEIPT, Recorder, author};
 use hundi_auditor::facts::{
-    self, Account, Answer, Arrival, BankFacts, Debt, DebtList, Draw, Holder, Posting, Ruling, Stop,
-    Transaction,
+    self, Account, Answer, Arrival, BankFacts, Debt, DebtList, Draw, Holder, Posting, Restore,
+    Ruling, Stop, Transaction,
 };
 use hundi_journal::account::{Account as Booked, CustomerId, Party};
 use hundi_journal::bank::Bank;
@@ -33,8 +33,8 @@ const ITEM_BANK_LAST: u8 = 5;
 const STRANGERS: u64 = 1 << 32;
 
 /// The audit trace of one bank, while it is being recorded.
-#[derive(Default)]
-pub(super) struct BankRecorder {
+#[derive(Clone, Default)]
+pub(in super::super) struct BankRecorder {
     facts: BankFacts,
     /// Double-spend proofs submitted by the bank's gateways, by the IDs of their entry headers.
     proofs: BTreeMap<Hash, Vec<u8>>,
@@ -94,6 +94,29 @@ impl Recorder {
             ..BankFacts::default()
         };
         self.banks.push(BankRecorder { facts, ..BankRecorder::default() });
+    }
+
+    /// Returns a bank's trace so far, to be kept with a copy of its journal.
+    pub(in super::super) fn copy_bank(&self, bank: u32) -> BankRecorder {
+        self.banks[bank as usize].clone()
+    }
+
+    /// Continues with the trace of another copy of a bank's journal, and records what that lacks.
+    /// Returns the trace of the replaced journal.
+    pub(in super::super) fn restore_bank(&mut self, bank: u32, copy: BankRecorder) -> BankRecorder {
+        let step = self.next_step();
+        let at = &mut self.banks[bank as usize];
+        let former = std::mem::replace(at, copy);
+        at.proofs.extend(former.proofs.clone());
+        at.receipts.extend(former.receipts.clone());
+        let is_lost =
+            |it: &&Answer| at.last_answers.get(&it.entry) != former.last_answers.get(&it.entry);
+        let answers = former.facts.answers.iter().filter(is_lost).cloned().collect();
+        let kept = BTreeSet::from_iter(&at.facts.signed);
+        let signed = former.facts.signed.iter().filter(|it| !kept.contains(it)).copied().collect();
+        at.facts.restores.clone_from(&former.facts.restores);
+        at.facts.restores.push(Restore { step, answers, signed });
+        former
     }
 
     /// Keeps the proofs and receipts that a gateway submits to its bank, for lookup when events
@@ -294,8 +317,7 @@ impl World {
             let host = &mut self.hosts[bank as usize];
             let at = &mut self.recorder.banks[bank as usize];
             at.facts.clock_s = seconds(u64::from(START) + self.schedule.now_ms() / 1_000);
-            // A bank that ran from two copies of its journal may have signed conflicting records.
-            at.facts.honest = !self.truth.contradicting.contains(&host.number);
+            at.facts.honest = !self.truth.compromised.contains(&host.number);
             if host.bank.is_none()
                 && let Err(error) = host.start()
             {
