@@ -10,17 +10,16 @@ tools=${TOOLS:-${CARGO_TARGET_DIR:-$PWD/target}/tools}
 
 DENY_VERSION=0.19.0
 CDK_VERSION=0.18.3
-AXE_VERSION=4.14.1
+AXE_VERSION=4.14.2
 GECKODRIVER_VERSION=0.37.1
 SEAWEEDFS_VERSION=4.18
 SCHEMATHESIS=schemathesis==4.32.5
 KUBERNETES_VALIDATE=kubernetes-validate==1.37.0
 BROKER_CLIENTS=(pika==1.5.2 nats-py==2.17.0)
-PYTHON_CLIENT=(openapi-python-client==0.29.1 ruff==0.17.8 standardwebhooks==1.4.2)
-# Later versions of Hey API need Node 22.
-TYPESCRIPT_CLIENT=(@hey-api/openapi-ts@0.95.0 typescript@5.9.3 @types/node@20.9.5 standardwebhooks@1.4.2)
-PYTHON_LINTERS=(ruff==0.17.8 mypy==2.5.0)
-JS_LINTERS=(eslint@10.17.0 @eslint/js@10.0.1 globals@17.15.1 typescript@5.9.3 @types/node@20.9.5)
+PYTHON_CLIENT=(openapi-python-client==0.29.1 ruff==0.17.9 standardwebhooks==1.4.2)
+TYPESCRIPT_CLIENT=(@hey-api/openapi-ts@0.99.0 typescript@7.1.2 @types/node@26.6.13 standardwebhooks@1.4.2)
+PYTHON_LINTERS=(ruff==0.17.9 mypy==2.5.0)
+JS_LINTERS=(eslint@10.17.0 @eslint/js@10.0.1 globals@17.16.0 typescript@7.1.2 @types/node@26.6.13)
 
 can_apt() {
     [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null

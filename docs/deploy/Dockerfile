@@ -2,7 +2,7 @@
 #   docker build --file docs/deploy/Dockerfile --build-arg HUNDI_BUILD=$(git rev-parse --short=8 HEAD) --tag hundi-gateway .
 # The build needs no secrets and the image contains none. compose.yml runs two gateways; compose.phones.yml mounts the
 # web wallet, which is not included.
-FROM rust:1.95-slim-bookworm AS build
+FROM rust:1.100-slim-bookworm AS build
 WORKDIR /source
 COPY Cargo.toml Cargo.lock ./
 COPY ledger ledger

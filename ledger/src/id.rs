@@ -42,33 +42,40 @@ pub struct ParseIdError;
 
 bytes_type!(
     /// A 32-byte domain-separated BLAKE3 hash.
-    Hash, 32
+    Hash,
+    32
 );
 bytes_type!(
     /// The hash of a network definition. Record ids and signatures cover it, so they cannot be
     /// replayed in another network.
-    NetworkId, 32
+    NetworkId,
+    32
 );
 bytes_type!(
     /// An encoded Ed25519 public key, not necessarily valid. See [`crate::sign::check_key`].
-    PublicKey, 32
+    PublicKey,
+    32
 );
 bytes_type!(
     /// An X25519 public key (RFC 7748), used only for encryption (sealing).
-    SealingKey, 32
+    SealingKey,
+    32
 );
 bytes_type!(
     /// An Ed25519 signature. It is not hashed into a record's id, because one message can have many
     /// valid signatures.
-    Signature, 64
+    Signature,
+    64
 );
 bytes_type!(
     /// The random id of a payee's payment request.
-    RequestId, 8
+    RequestId,
+    8
 );
 bytes_type!(
     /// The id of an online payment.
-    TransferId, 16
+    TransferId,
+    16
 );
 
 /// The number that identifies a bank within its network.

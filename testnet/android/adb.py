@@ -6,7 +6,6 @@ import subprocess
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TypeVar
 
 MIN_SDK = 29
 MIN_WEBVIEW = 105
@@ -19,14 +18,12 @@ STATE_ADVICE = {
     "no": "is not accessible to this user. Install android-sdk-platform-tools-common and join the group plugdev",
 }
 
-T = TypeVar("T")
-
 
 class Failure(Exception):
     """A problem whose message is meant for the user."""
 
 
-def poll(what: str, probe: Callable[[], T | None], timeout_s: float) -> T:
+def poll[T](what: str, probe: Callable[[], T | None], timeout_s: float) -> T:
     """Returns the probe's first true result."""
     deadline = time.monotonic() + timeout_s
     while not (result := probe()):
@@ -125,7 +122,7 @@ class Device:
     is_emulator: bool
 
     @classmethod
-    def describe(cls, serial: str, getprop: str) -> "Device":
+    def describe(cls, serial: str, getprop: str) -> Device:
         """Reads the output of `getprop`, and refuses a device that cannot run the checklist."""
         properties = dict(re.findall(r"^\[(.*?)\]: \[(.*)\]", getprop, re.MULTILINE))
         if properties.get("sys.boot_completed") != "1":

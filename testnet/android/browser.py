@@ -116,7 +116,7 @@ class Browser:
         script = "arguments[0].value = arguments[1]; arguments[0].dispatchEvent(new Event('input', { bubbles: true }))"
         self.run(script, self.find(selector), text)
 
-    def scan(self, other: "Browser", picture: Path) -> None:
+    def scan(self, other: Browser, picture: Path) -> None:
         """Gives the open scanner a picture of the QR code that another window shows."""
         picture.write_bytes(base64.b64decode(other.command(f"/element/{other.find('.code')[ELEMENT]}/screenshot")))
         self.command(f"/element/{self.find('input[type=file]')[ELEMENT]}/value", {"text": str(picture)})

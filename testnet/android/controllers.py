@@ -18,7 +18,7 @@ def private_address() -> hci.Address:
 class Controller(Adapter):
     room = "market"
 
-    def __init__(self, medium: "Medium") -> None:
+    def __init__(self, medium: Medium) -> None:
         address = hci.Address(os.urandom(4) + b"\xaa\x00", hci.Address.PUBLIC_DEVICE_ADDRESS)
         super().__init__(str(address), link=medium, public_address=address)
 

@@ -61,7 +61,7 @@ def setting_lines(settings: dict[str, object]) -> list[str]:
 class Bank:
     """`origin` is that of a proxy, if there is one."""
 
-    def __init__(self, world: "World", origin: str | None, store: str) -> None:
+    def __init__(self, world: World, origin: str | None, store: str) -> None:
         self.world = world
         self.dir = world.dir / "bank"
         self.store = store
@@ -118,7 +118,7 @@ class Wallet(abc.ABC):
 
     port: int
 
-    def __init__(self, world: "World", name: str) -> None:
+    def __init__(self, world: World, name: str) -> None:
         self.world = world
         self.name = name
         self.dir = world.dir / name
@@ -174,7 +174,7 @@ class Wallet(abc.ABC):
 class Phone(Wallet):
     """`config` and `data_key` may be changed while it is not running. Settings survive a restart; `url` does not."""
 
-    def __init__(self, world: "World", name: str, **settings: object) -> None:
+    def __init__(self, world: World, name: str, **settings: object) -> None:
         super().__init__(world, name)
         self.settings = settings
         self.data_key = os.urandom(32)

@@ -14,7 +14,6 @@ import threading
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import TypeVar
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
@@ -26,10 +25,8 @@ GROUPS_WASM = Path(os.environ.get("GROUPS_WASM", PROGRAMS / "page/groups/groups.
 # Only a failing test waits this long.
 TIMEOUT_S = float(os.environ.get("TIMEOUT_S", "240"))
 
-T = TypeVar("T")
 
-
-def wait_for(what: str, probe: Callable[[], T | None], timeout_s: float = TIMEOUT_S, interval_s: float = 0.2) -> T:
+def wait_for[T](what: str, probe: Callable[[], T | None], timeout_s: float = TIMEOUT_S, interval_s: float = 0.2) -> T:
     """Returns the probe's first true result."""
     deadline = time.monotonic() + timeout_s
     while not (result := probe()):

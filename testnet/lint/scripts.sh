@@ -36,6 +36,7 @@ tsc() {
     "target": "es2023", "module": "preserve", "moduleDetection": "force",
     "typeRoots": ["$node_modules/@types"],
     "paths": {
+      "/page/vendor/preact.js": ["$here/preact.d.ts"],
       "/page/groups/*": ["$PWD/node/groups/page/*"],
       "/page/*": ["$PWD/node/browser/page/*", "$PWD/node/page/*", "$PWD/node/android/page/*"],
       "/*": ["$PWD/settlement-gateway/*"],
@@ -52,7 +53,9 @@ END
 on_files '\.(ba)?sh$|^\.ci/' '^$' shellcheck
 on_files "$JAVASCRIPT" '^$' "$node_modules/.bin/eslint" --config "$here/eslint.config.cjs" --max-warnings 0
 on_files "$JAVASCRIPT|\.ts$" "$TESTS" tsc
-on_files '\.py$' '^$' "$PYTHONPATH/bin/ruff" check --no-cache --isolated --extend-select B,I,UP
+# The emulated machine has Debian's Python.
+on_files '\.py$' '^$' "$PYTHONPATH/bin/ruff" check --no-cache --isolated --extend-select B,I,UP --target-version py315 \
+    --config 'per-file-target-version = { "testnet/ble/foreign/*.py" = "py311" }'
 # The example shops import generated code, so the suite "clients" type-checks them.
 on_files '\.py$' "$TESTS|/clients/python/" "$PYTHONPATH/bin/mypy" --strict --follow-imports silent --explicit-package-bases --cache-dir /dev/null
 exit $status

@@ -360,7 +360,7 @@ mod tests {
     #[test]
     fn pasted_arguments_are_normalised() {
         let id = "ab".repeat(32);
-        let broken = format!("1-{}\n{}", &id[..40].to_uppercase(), &id[40..]);
+        let broken = format!("1-{}\n{}", id[..40].to_uppercase(), &id[40..]);
         for (given, meant) in [
             (broken.as_str(), format!("1-{id}").as_str()),
             ("\u{feff}“Tea stall” ", "Tea stall"),

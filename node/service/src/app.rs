@@ -67,7 +67,7 @@ pub(crate) fn routes<D: Driver>(driver: D) -> D {
 async fn refresh(host: Host, Refresh { only, brief }: Refresh) -> Result<Refreshed, WalletError> {
     let mut refreshed = Refreshed::default();
     if only != Some(RefreshPart::Payments) {
-        refreshed.account = Some(funds::fetch_account(&host, None).await?).filter(|_| !brief);
+        refreshed.account = (!brief).then_some(funds::fetch_account(&host, None).await?);
     }
     if only != Some(RefreshPart::Account) {
         lines::fetch_new(&host).await?;

@@ -45,6 +45,12 @@ const RESPONSE_BYTES_MAX: usize = 32 << 20;
 /// Platform part of the `User-Agent` header, from which the bank derives the device type.
 const SYSTEM: &str = if cfg!(target_os = "android") { "Linux; Android" } else { "X11; Linux" };
 
+/// Returns the cryptography of a device's TLS connections.
+#[expect(deprecated, reason = "its successor needs Android's C headers, which our build lacks")]
+pub fn tls_provider() -> Arc<rustls::crypto::CryptoProvider> {
+    Arc::new(rustls::crypto::ring::default_provider())
+}
+
 /// TLS connector that trusts Mozilla's root certificates and those in `SSL_CERT_FILE`.
 static TLS: LazyLock<Result<TlsConnector, rustls::Error>> = LazyLock::new(|| {
     let mut roots = RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() };
@@ -52,9 +58,8 @@ static TLS: LazyLock<Result<TlsConnector, rustls::Error>> = LazyLock::new(|| {
     if let Some(Ok(certificates)) = file.map(CertificateDer::pem_file_iter) {
         roots.add_parsable_certificates(certificates.map_while(Result::ok));
     }
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let config =
-        ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
+    let config = ClientConfig::builder_with_provider(tls_provider())
+        .with_safe_default_protocol_versions()?;
     Ok(Arc::new(config.with_root_certificates(roots).with_no_client_auth()).into())
 });
 

@@ -4,7 +4,7 @@ use anyhow::{Context, anyhow};
 use hundi_api::Problem;
 use hundi_api::app::WalletBalance;
 use hundi_api::phone_wallet::{Account, Bank, Line};
-use hundi_node::bank::Membership;
+use hundi_node::bank::{Membership, tls_provider};
 use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report, paragraph};
 use hundi_node::device;
@@ -18,6 +18,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
 use std::time::Duration;
+use ureq::tls::TlsConfig;
 use ureq::{Agent, Body};
 
 /// Maximum number of transactions in the text output. The JSON output includes all.
@@ -105,7 +106,8 @@ pub(super) fn parse_bank_origin(text: &str) -> Result<String, Failure> {
 }
 
 fn agent(origin: &str) -> Agent {
-    let config = Agent::config_builder().http_status_as_error(false);
+    let tls = TlsConfig::builder().unversioned_rustls_crypto_provider(tls_provider()).build();
+    let config = Agent::config_builder().tls_config(tls).http_status_as_error(false);
     let config = config.timeout_global(Some(REQUEST_TIMEOUT));
     // Bypass proxies for a bank on localhost, which they cannot reach.
     let host = origin.split_once("://").map_or(origin, |(_, host)| host);

@@ -9,7 +9,6 @@ import uuid
 from html import escape
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from threading import Lock
-from typing import TypeVar
 from urllib.parse import parse_qsl, urlsplit
 
 import httpx
@@ -18,7 +17,6 @@ from hundi_client.api.events import create_webhook, list_webhooks, remove_webhoo
 from hundi_client.api.orders import create_order, create_order_refund, get_order
 from standardwebhooks import Webhook, WebhookVerificationError
 
-T = TypeVar("T")
 PRICE_MINOR = 25_000
 BODY_BYTES_MAX = 65_536
 
@@ -36,7 +34,7 @@ class GatewayError(Exception):
     """The gateway rejected a request."""
 
 
-def checked(result: T | models.Problem | None) -> T:
+def checked[T](result: T | models.Problem | None) -> T:
     if isinstance(result, models.Problem):
         raise GatewayError(f"{result.code}: {result.detail}")
     if result is None:

@@ -70,8 +70,7 @@ impl Topic {
             Topic::Payee(key) => return !Topic::Author(*key).short(),
             Topic::Transfers(customer) => return !Topic::Customer(*customer).short(),
         };
-        let eights = bytes.chunks_exact(size_of::<u64>()).filter_map(|it| it.try_into().ok());
-        eights.fold(0, |short, eight| short ^ u64::from_be_bytes(eight))
+        bytes.as_chunks().0.iter().fold(0, |short, eight| short ^ u64::from_be_bytes(*eight))
     }
 }
 

@@ -124,7 +124,8 @@ fn cell<T>(
 
 /// Parses Unix seconds or a year-first date. Other date orders are ambiguous and are rejected.
 fn parse_timestamp(text: &str) -> Option<u64> {
-    let civil = || text.replace('/', "-").parse::<DateTime>().ok()?.to_zoned(TimeZone::UTC).ok();
+    let civil =
+        || text.replace('/', "-").parse::<DateTime>().ok()?.to_zoned_datetime(TimeZone::UTC).ok();
     let at = text.parse::<Timestamp>().ok().or_else(|| Some(civil()?.timestamp()));
     let seconds = || text.parse().ok().filter(|it| (1_000_000_000..10_000_000_000).contains(it));
     seconds().or_else(|| u64::try_from(at?.as_second()).ok())

@@ -142,7 +142,7 @@ pub(super) async fn open_journal(
         register.name(&placeholder_rows(bank, &*register, &[])?)?;
 
         if_migrated(recoveries::delete_unwritten(&*register, bank.events()))?;
-        let dir = Some(dir).filter(|_| place == JournalLocation::Directory);
+        let dir = (place == JournalLocation::Directory).then_some(dir);
         let is_copy = match &dir {
             Some(dir) if bank.events() > 0 => restore_detection::is_copy(dir)?,
             _ => false,

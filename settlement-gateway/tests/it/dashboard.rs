@@ -60,7 +60,7 @@ fn sandbox() -> (Sandbox, PathBuf) {
 fn matchers(text: &str) -> impl Iterator<Item = (&str, &str)> {
     let parts: Vec<&str> = text.split('"').collect();
     let pairs: Vec<_> =
-        parts.chunks_exact(2).map(|it| (it[0].trim_matches([',', ' ']), it[1])).collect();
+        parts.as_chunks::<2>().0.iter().map(|it| (it[0].trim_matches([',', ' ']), it[1])).collect();
     pairs.into_iter()
 }
 

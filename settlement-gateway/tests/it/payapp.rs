@@ -49,11 +49,8 @@ impl App {
     }
 
     pub(crate) fn ask(&self, method: &str, path: &str, body: &Value) -> (u16, Value) {
-        let (status, answer, _) = self.send(
-            method,
-            path,
-            &Some(body.to_string()).filter(|_| !body.is_null()).unwrap_or_default(),
-        );
+        let (status, answer, _) =
+            self.send(method, path, &if body.is_null() { String::new() } else { body.to_string() });
         (status, answer)
     }
 

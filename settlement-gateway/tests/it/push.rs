@@ -23,7 +23,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, mpsc};
 use std::time::{SystemTime, UNIX_EPOCH};
 use web_push_native::p256::SecretKey;
-use web_push_native::p256::elliptic_curve::sec1::ToEncodedPoint;
+use web_push_native::p256::elliptic_curve::sec1::ToSec1Point;
 
 const AUTH: [u8; 16] = [5; 16];
 
@@ -60,7 +60,7 @@ fn wish(people: &Api, phone: &Person, about: &str) -> (u16, Value) {
 }
 
 fn subscription(endpoint: &str) -> String {
-    let [p256dh, auth] = [secret().public_key().to_encoded_point(false).as_bytes(), &AUTH]
+    let [p256dh, auth] = [secret().public_key().to_sec1_point(false).as_bytes(), &AUTH]
         .map(|it| BASE64URL_NOPAD.encode(it));
     json!({ "endpoint": endpoint, "p256dh": p256dh, "auth": auth, "language": "hi" }).to_string()
 }
@@ -105,7 +105,7 @@ async fn subscribers_get_encrypted_push_for_payments_requests_and_refusals() {
             let (whose, headers, sealed) = told.recv_timeout(PATIENCE).unwrap();
             assert_eq!((whose.as_str(), audience(&headers, text(&key)), sealed.len()), ("ravi", json!(origin), 615));
             assert_eq!(headers["content-encoding"], "aes128gcm");
-            let opened: Value = serde_json::from_slice(&web_push_native::decrypt(sealed.to_vec(), &secret(), &AUTH.into()).unwrap()).unwrap();
+            let opened: Value = serde_json::from_slice(&web_push_native::decrypt(sealed.to_vec(), &secret(), &AUTH).unwrap()).unwrap();
             assert_eq!((&opened["language"], &opened["note"]["currency"]), (&json!("hi"), &json!("INR")));
             json!(["what", "name", "amount_minor"].map(|it| &opened["note"][it]))
         };

@@ -21,7 +21,7 @@ class Words:
             self.texts |= json.loads((folder / f"{language}.json").read_bytes())
 
     @staticmethod
-    def of_all_languages() -> list["Words"]:
+    def of_all_languages() -> list[Words]:
         return [Words(path.stem) for path in sorted(WORD_FOLDERS[0].glob("*.json"))]
 
     def pattern(self, *keys: str, **parts: str) -> str:
@@ -62,7 +62,7 @@ class Node:
         left, top, right, bottom = self.bounds
         return left <= x < right and top <= y < bottom
 
-    def is_behind_dock(self, button: "Node") -> bool:
+    def is_behind_dock(self, button: Node) -> bool:
         """A dump omits the dock itself. It spans the screen, with padding above and below its `button`."""
         _, top, _, bottom = button.bounds
         y, height = self.centre[1], bottom - top

@@ -6,7 +6,6 @@ import time
 import urllib.parse
 from collections.abc import Callable
 from pathlib import Path
-from typing import TypeVar
 
 from testnet.android import adb
 from testnet.android.adb import Device, Failure, poll
@@ -24,8 +23,6 @@ GUARD_S = 1
 CLIPBOARD_SDK, CLIPBOARD_S = 33, 7
 ACCEPTED_IN = ("received-in", "carried", "settled-in")
 ACCEPTED_OUT = ("received-out", "carried", "settled-out")
-
-T = TypeVar("T")
 
 
 class Wallet:
@@ -102,7 +99,7 @@ class Wallet:
         start, end = ys if down else reversed(ys)
         self.device.shell("input", "swipe", x, start, x, end, 800)
 
-    def until(self, what: str, probe: Callable[[Screen], T | None], timeout_s: float = SCREEN_TIMEOUT_S) -> T:
+    def until[T](self, what: str, probe: Callable[[Screen], T | None], timeout_s: float = SCREEN_TIMEOUT_S) -> T:
         """Scrolls down and up until the probe finds something, because a dump omits what is out of view."""
         down, has_swiped = True, False
 

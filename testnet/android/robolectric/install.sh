@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # install.sh DIR: downloads Robolectric, Android 10 and 16, and JaCoCo (about 750 MB) with Maven, and links DIR/jdk to a
-# JDK 21 or later. testnet/install.sh calls this.
+# JDK 25 or later. testnet/install.sh calls this.
 set -euo pipefail
 
-JDK_MIN=21
-PLUGIN=org.apache.maven.plugins:maven-dependency-plugin:3.6.1
+JDK_MIN=25
+PLUGIN=org.apache.maven.plugins:maven-dependency-plugin:3.11.0
 ARTIFACTS=(
     org.robolectric:android-all:16-robolectric-13921718-2
     org.robolectric:android-all-instrumented:10-robolectric-5803371-i7
@@ -30,7 +30,7 @@ link_jdk() {
         ln -sfn conda/lib/jvm jdk
         return
     fi
-    echo "error: Android 16 needs a JDK $JDK_MIN or later. Install one and set JAVA_HOME, or install micromamba" >&2
+    echo "error: this suite needs a JDK $JDK_MIN or later. Install one and set JAVA_HOME, or install micromamba" >&2
     exit 1
 }
 

@@ -81,7 +81,7 @@ pub(crate) static NEEDS: &[Need] = &[
     need("android", "bash node/android/tools/install.sh", |tools| {
         on_path("aapt2") && tools.join("android/android.jar").is_file()
     }),
-    need("robolectric", "package maven, a JDK 21, and Robolectric from Maven Central", |tools| {
+    need("robolectric", "package maven, a JDK 25, and Robolectric from Maven Central", |tools| {
         tools.join("robolectric/.versions").is_file()
             && tools.join("robolectric/jdk/bin/java").is_file()
     }),

@@ -116,7 +116,7 @@ fn document(name: &str) -> String {
 
 fn sessions() -> Vec<Value> {
     let mut sync: Value = serde_json::from_str(&document("vectors/sync.json")).unwrap();
-    sync["sessions"].as_array_mut().unwrap().drain(..).collect()
+    std::mem::take(sync["sessions"].as_array_mut().unwrap())
 }
 
 fn opening(row: &Value, side: &str) -> String {

@@ -1,4 +1,5 @@
 //! Swarm behaviour: the libp2p protocols that run on each connection, and their parameters.
+#![expect(unreachable_code, reason = "`NetworkBehaviour` forwards events that cannot exist")]
 
 use std::collections::HashSet;
 

@@ -45,7 +45,7 @@ fn spawn_swarm(config: Config) -> Result<(Handle, Events), StartError> {
         .with_tcp(tcp::Config::default().nodelay(true), noise::Config::new, yamux::Config::default)
         .map_err(|error| StartError::Parameters(error.to_string()))?
         .with_behaviour(|_| behaviour)
-        .map_err(|error| StartError::Parameters(error.to_string()))?
+        .unwrap_or_else(|never| match never {})
         .build();
     for address in &config.listen {
         let listening = swarm.listen_on(to_multiaddr(*address));

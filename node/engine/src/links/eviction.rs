@@ -100,7 +100,7 @@ mod tests {
 
     #[test]
     fn eviction_protection_leaves_room_for_new_peers() {
-        let key = |link: u64| Some(link as u8).filter(|_| link < 250);
+        let key = |link: u64| (link < 250).then_some(link as u8);
         let all = (0..LINKS_MAX as u64).map(|link| candidate(link, key(link), true, 1_000 - link));
         let gone = least_useful(all.collect());
         assert_eq!(gone, Some(LinkId(LINKS_MAX as u64 - 1)));

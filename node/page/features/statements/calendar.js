@@ -5,7 +5,7 @@ import { language } from "/page/words.js";
 
 /** @type {(date: string, options: Intl.DateTimeFormatOptions) => string} */
 export const formatDate = (date, options) =>
-  new Date(date).toLocaleDateString(LANGUAGES[/** @type {keyof LANGUAGES} */ (language)].locale, { ...options, timeZone: "UTC" });
+  new Date(date).toLocaleDateString(LANGUAGES[/** @type {keyof typeof LANGUAGES} */ (language)].locale, { ...options, timeZone: "UTC" });
 
 /** @param {string} month */
 export const monthName = (month) => formatDate(month, { month: "long", year: "numeric" });

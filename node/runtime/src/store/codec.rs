@@ -117,7 +117,9 @@ impl Header {
                 first_sequence: u64_at(bytes, 24)?,
                 key: bytes.get(32..64)?.try_into().ok()?,
                 older: bytes[HEADER_FIXED_BYTES..bytes.len() - HEADER_TAG_BYTES]
-                    .chunks_exact(8)
+                    .as_chunks::<8>()
+                    .0
+                    .iter()
                     .map(|chunk| u64_at(chunk, 0))
                     .collect::<Option<_>>()?,
             };

@@ -198,8 +198,8 @@ impl Meta {
 
     fn decode(bytes: &[u8]) -> Option<Meta> {
         let mut numbers = [0u64; 5];
-        for (number, chunk) in numbers.iter_mut().zip(bytes.get(1..41)?.chunks_exact(8)) {
-            *number = u64::from_le_bytes(chunk.try_into().ok()?);
+        for (number, chunk) in numbers.iter_mut().zip(bytes.get(1..41)?.as_chunks().0) {
+            *number = u64::from_le_bytes(*chunk);
         }
         let [segment, offset, next_sequence, items, fingerprint] = numbers;
         let meta = Meta { segment, offset, next_sequence, items, fingerprint };

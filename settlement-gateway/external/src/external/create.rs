@@ -101,7 +101,7 @@ async fn record(
         // moves no money.
         let is_checkout = state.expires_at.is_some() && state.status == Status::Pending;
         let lacks_link = is_checkout && driver::details(app, &state).await?.checkout_url.is_none();
-        return Ok(Some(state).filter(|_| lacks_link));
+        return Ok(lacks_link.then_some(state));
     }
     durability::check_writable(app)?;
     let quote = set_user(app, me, quote_id, id, Some(id)).await?;

@@ -636,7 +636,7 @@ fn render(
         && request.who != principal.login()
         && check_role(app, principal, &request).is_ok();
     let is_decided = request.state == RequestState::Declined || !request.colleague.is_empty();
-    let second = Some(request.colleague).filter(|_| is_decided);
+    let second = is_decided.then_some(request.colleague);
     let answer = serde_json::from_str::<Value>(&request.answer).ok();
     let problem = (request.state != RequestState::Done).then(|| answer.clone()).flatten();
     ChangeRequestResponse {

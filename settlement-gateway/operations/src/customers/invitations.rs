@@ -121,7 +121,7 @@ async fn invite(Call { app, by, .. }: Call, body: Invite) -> Result<InvitationLi
             &app,
             &invitation,
             &InvitationContext {
-                by_score: Some(invitation.id.0).filter(|_| body.by_score).into_iter().collect(),
+                by_score: body.by_score.then_some(invitation.id.0).into_iter().collect(),
                 created: BTreeMap::from([(invitation.id, now)]),
                 ..InvitationContext::default()
             },
@@ -289,7 +289,7 @@ async fn confirm(Call { app, by, .. }: Call, body: Confirm) -> Result<Invitation
         };
         Instruction::operation(operation, None, None).post(&app).await??;
     }
-    let limit = Some(invitation.limit).filter(|_| !context.by_score.contains(&invitation.id.0));
+    let limit = (!context.by_score.contains(&invitation.id.0)).then_some(invitation.limit);
     if limit.is_none_or(|it| !it.is_zero()) {
         limits::set_limit(&app, author, limit, Some(invitation.shows_name), false).await?;
     } else if invitation.shows_name {

@@ -52,7 +52,7 @@ pub fn signer(sender: &Sender) -> Result<SigningKey, Problem> {
 
 /// Encodes the VAPID public key for browsers and push services: an uncompressed point in base64url.
 pub fn encode_public_key(signer: &SigningKey) -> String {
-    BASE64URL_NOPAD.encode(signer.verifying_key().to_encoded_point(false).as_bytes())
+    BASE64URL_NOPAD.encode(signer.verifying_key().to_sec1_point(false).as_bytes())
 }
 
 /// Decodes a subscription's payload encryption keys. Returns `None` if they are malformed.
@@ -60,7 +60,7 @@ pub fn encryption_keys(at: &Subscription) -> Option<(PublicKey, Auth)> {
     let bytes = |text: &str| BASE64URL_NOPAD.decode(text.trim_end_matches('=').as_bytes()).ok();
     Some((
         PublicKey::from_sec1_bytes(&bytes(&at.p256dh)?).ok()?,
-        <[u8; 16]>::try_from(bytes(&at.auth)?).ok()?.into(),
+        <[u8; 16]>::try_from(bytes(&at.auth)?).ok()?,
     ))
 }
 

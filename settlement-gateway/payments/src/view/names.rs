@@ -105,7 +105,7 @@ pub async fn resolve(
                 Party::Bank(bank) => other.name = Some(of_bank(&network, bank)),
             }
             if let Some(Owner { account, shows_name }) = other.device.as_ref().and_then(owner) {
-                other.account = Some(account).filter(|_| reader == Reader::Staff);
+                other.account = (reader == Reader::Staff).then_some(account);
                 if shows_name || reader == Reader::Staff || account == own {
                     other.name = name(account)?;
                 }

@@ -217,7 +217,7 @@ impl Header {
             let blanks = ["", "-", "n/a", "null", "nan"];
             let is_name = matches!(column, Column::Name | Column::FirstName | Column::LastName);
             let is_blank = blanks.iter().any(|it| text.eq_ignore_ascii_case(it));
-            Some(text).filter(|_| !is_blank || is_name && text.eq_ignore_ascii_case("nan"))
+            (!is_blank || is_name && text.eq_ignore_ascii_case("nan")).then_some(text)
         };
         for (column, _) in HEADERS {
             let length = cell(column).map_or(0, |it| it.chars().count());

@@ -116,7 +116,7 @@ async fn authorise(
     customer.check_access(access)?;
     let caller = match &customer.api_key {
         Some((key, _)) => Some(&key.id),
-        None => Some(&customer.key).filter(|_| public.app.state.config.programs.limit_logins),
+        None => public.app.state.config.programs.limit_logins.then_some(&customer.key),
     };
     let (left, rate_check) =
         caller.map_or((None, Ok(())), |caller| public.rate_limits.check(caller, access.rate));

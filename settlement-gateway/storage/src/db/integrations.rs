@@ -107,7 +107,7 @@ impl StoredApiKey {
         let hash = blake3::hash(token.as_bytes()).to_hex();
         let is_token = |stored: &str| stored.trim_start_matches(LIMITED) == hash.as_str();
         let old = self.key.old_ends.filter(|_| is_token(&self.old_hash));
-        Some(self.key.ends).filter(|_| is_token(&self.hash)).or(old)
+        is_token(&self.hash).then_some(self.key.ends).or(old)
     }
 
     /// Returns the key with its scopes, and its limits.

@@ -275,7 +275,7 @@ pub(super) fn save_review_stmts(review: &Review) -> Result<Vec<SqlStatement>, St
         place,
         Some(review),
     )?;
-    all.extend(put(&OPEN, place, Some(&open).filter(|_| review.state == State::Open))?);
+    all.extend(put(&OPEN, place, (review.state == State::Open).then_some(&open))?);
     Ok(all)
 }
 

@@ -60,7 +60,7 @@ async fn a_guardian_is_notified_once_of_each_payment_refusal_and_request() {
         wish(&public, &family.asha, &subscription(&format!("{origin}/asha")));
         let expect = |what: &str, minor: u64| {
             let sealed = pushed.recv_timeout(PATIENCE).unwrap().2.to_vec();
-            let opened = web_push_native::decrypt(sealed, &secret(), &AUTH.into()).unwrap();
+            let opened = web_push_native::decrypt(sealed, &secret(), &AUTH).unwrap();
             let note = &serde_json::from_slice::<Value>(&opened).unwrap()["note"];
             let found = ["what", "name", "payee", "amount_minor"].map(|it| &note[it]);
             assert_eq!(json!(found), json!([what, "Ravi", "Tea", minor]));

@@ -32,7 +32,7 @@ async fn transfer_from_savings_and_returned_transfer_are_not_pushed() {
         // Notifications keep their order, so the deposit's is the first only if there was no other.
         bank.ok(&format!("/v1/accounts/{account}/fund"), &json!({ "amount_minor": 700 }));
         let sealed = pushed.recv_timeout(PATIENCE).unwrap().2.to_vec();
-        let opened = web_push_native::decrypt(sealed, &secret(), &AUTH.into()).unwrap();
+        let opened = web_push_native::decrypt(sealed, &secret(), &AUTH).unwrap();
         let note = &serde_json::from_slice::<Value>(&opened).unwrap()["note"];
         assert_eq!(json!([note["what"], note["amount_minor"]]), json!(["cash", 700]));
     };

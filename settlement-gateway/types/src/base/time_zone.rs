@@ -43,9 +43,9 @@ impl Zone {
         self.cutover.map(|(day, _)| day)
     }
 
-    fn zoned(&self, at: u64) -> jiff::Zoned {
+    fn zoned(&self, at: u64) -> jiff::ZonedDateTime {
         let at = i64::try_from(at).ok().and_then(|at| Timestamp::from_second(at).ok());
-        at.unwrap_or(Timestamp::MAX).to_zoned(self.zone.clone())
+        at.unwrap_or(Timestamp::MAX).to_zoned_datetime(self.zone.clone())
     }
 
     /// Returns the local date of a Unix timestamp in seconds.
@@ -92,7 +92,8 @@ impl Zone {
 
     /// Returns the start of a local date in Unix seconds.
     pub fn start_of_day(&self, day: Date) -> u64 {
-        let begins = day.to_zoned(self.zone.clone()).map(|day| day.timestamp().as_second());
+        let begins =
+            day.to_zoned_datetime(self.zone.clone()).map(|day| day.timestamp().as_second());
         let begins = begins.ok().and_then(|begins| u64::try_from(begins).ok()).unwrap_or(0);
         match self.cutover {
             Some((first, cutover_at)) if day == first => cutover_at,

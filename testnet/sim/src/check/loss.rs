@@ -76,7 +76,7 @@ impl Losses {
             }
             Change::EntryReceived { header, .. } => {
                 let header = &header.header;
-                let at = Some(at).filter(|_| header.amount > Amount::ZERO);
+                let at = (header.amount > Amount::ZERO).then_some(at);
                 self.entries.insert(header.id(network), (header.author.key, header.serial, at));
             }
             // A late payment has no claim on any reserve.

@@ -4,7 +4,7 @@
 use super::action::Draw;
 use super::cluster::Cluster;
 use super::http::{Request, credentials, text};
-use super::model::{CUSTOMERS, DAY, Model};
+use super::model::{DAY, Model};
 use super::{payments, tokens};
 use anyhow::Result;
 use hundi_people::Person;
@@ -29,18 +29,14 @@ pub(super) fn populate(cluster: &Cluster, seed: u64) -> Result<(Model, Draw)> {
         app_ids: Vec::new(),
         phones: Vec::new(),
     };
-    for customer in 0..CUSTOMERS {
+    for (customer, owned) in model.owned.iter_mut().enumerate() {
         let mut form = credentials(customer);
         (form["full_name"], form["role"]) = (json!(format!("Customer {customer}")), json!("user"));
         let app_id = text(&post("/api/auth/register", form)?["user"]["id"]);
         let account = app_id.replace('-', "");
-        model.owned[customer] =
-            if tokens::PAYERS.contains(&customer) { 10_000_000_000 } else { 50_000 };
+        *owned = if tokens::PAYERS.contains(&customer) { 10_000_000_000 } else { 50_000 };
         post(&format!("/v1/holders/{account}/tier"), json!({ "tier": 3 }))?;
-        post(
-            &format!("/v1/accounts/{account}/fund"),
-            json!({ "amount_minor": model.owned[customer] }),
-        )?;
+        post(&format!("/v1/accounts/{account}/fund"), json!({ "amount_minor": *owned }))?;
         let phone = phone(&status, customer)?;
         let (author, sealing) = (phone.author.to_string(), phone.sealing.public().to_string());
         post(

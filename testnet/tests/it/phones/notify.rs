@@ -58,7 +58,7 @@ fn push_notification_is_shown_while_wallet_is_closed() {
     let opened = web_push_native::decrypt(
         service.next().acknowledge(),
         &SecretKey::from_slice(&secret).unwrap(),
-        &[0; 16].into(),
+        &[0; 16],
     );
     let opened = String::from_utf8(opened.unwrap()).unwrap();
     ravi.command("ServiceWorker.enable", &json!({})).unwrap();

@@ -5,8 +5,8 @@ use anyhow::{Context, Result};
 use hundi_node::daemon::Clock;
 use hundi_node::home::replace_private;
 use rcgen::{
-    BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair,
-    KeyUsagePurpose,
+    BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa,
+    KeyPair, KeyUsagePurpose,
 };
 use serde::{Deserialize, Serialize};
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
@@ -82,10 +82,11 @@ fn acceptor(dir: &Path, host: &str) -> Result<TlsAcceptor> {
     }
     let (certificate, key) =
         (CertificateDer::from_pem_file(&server)?, PrivateKeyDer::from_pem_file(&server)?);
-    let config = ServerConfig::builder_with_provider(Arc::new(crypto::ring::default_provider()))
-        .with_safe_default_protocol_versions()?
-        .with_no_client_auth()
-        .with_single_cert(vec![certificate], key)?;
+    let config =
+        ServerConfig::builder_with_provider(Arc::new(crypto::aws_lc_rs::default_provider()))
+            .with_safe_default_protocol_versions()?
+            .with_no_client_auth()
+            .with_single_cert(vec![certificate], key)?;
     Ok(TlsAcceptor::from(Arc::new(config)))
 }
 
@@ -103,11 +104,11 @@ fn generate(host: &str) -> Result<(String, String)> {
         params(Vec::new(), format!("hundi test network {}", now.date()))?;
     authority.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     authority.key_usages = vec![KeyUsagePurpose::KeyCertSign];
-    let authority = authority.self_signed(&authority_key)?;
+    let authority = CertifiedIssuer::self_signed(authority, authority_key)?;
     let (mut server, key) = params(vec![host.to_owned()], host.to_owned())?;
     server.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
     server.use_authority_key_identifier_extension = true;
-    let server = server.signed_by(&key, &authority, &authority_key)?;
+    let server = server.signed_by(&key, &authority)?;
     Ok((authority.pem(), server.pem() + &key.serialize_pem()))
 }
 

@@ -15,7 +15,7 @@ use crate::kit::{Node, link, loopback, with_timeout};
 /// the subscriptions have propagated.
 async fn wait_for_gossip_path(from: &mut Node, between: &mut Node, to: &mut Node) {
     let saying = async {
-        for number in 0_u32.. {
+        for number in 0_u32..=u32::MAX {
             let bytes = [b"until heard ".as_slice(), &number.to_le_bytes()].concat();
             let _ = from.handle.publish(bytes).await;
             tokio::time::sleep(Duration::from_millis(20)).await;
@@ -184,7 +184,7 @@ async fn peer_that_keeps_sending_invalid_gossip_is_disconnected() {
     let (mut a, mut b) = (Node::start(loopback()).await, Node::start(loopback()).await);
     let (at_a, at_b) = link(&mut a, &mut b).await;
     let publishing = async {
-        for number in 0_u32.. {
+        for number in 0_u32..=u32::MAX {
             if a.handle.publish(number.to_le_bytes().to_vec()).await.is_err() {
                 tokio::time::sleep(Duration::from_millis(10)).await;
             }

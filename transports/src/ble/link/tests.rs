@@ -156,8 +156,8 @@ fn mesh_link_exchanges_ids_and_messages() {
         panic!("{:?}", world.seen);
     };
     assert_eq!((one, from_two, from_one), (two, &Some([2; 4]), &Some([1; 4])));
-    for side in 0..2 {
-        world.links[side].send(&[side as u8; 3_000]).unwrap();
+    for (side, link) in world.links.iter_mut().enumerate() {
+        link.send(&[side as u8; 3_000]).unwrap();
     }
     world.run(1_000);
     assert_eq!(world.messages(0), [vec![1; 3_000]]);

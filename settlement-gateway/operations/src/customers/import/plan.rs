@@ -121,7 +121,7 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
     let (account, row, stage) = match known {
         Some(account) => {
             let is_proved = owner.or(by_savings) == known;
-            let row = existing(app, account, Some(&*name).filter(|_| !is_proved)).await?;
+            let row = existing(app, account, (!is_proved).then_some(&*name)).await?;
             // The row's name can match two relatives who differ in a middle name.
             if let Some(savings) = savings.as_ref().filter(|_| !is_proved) {
                 existing(app, account, Some(&savings.name)).await?;

@@ -151,5 +151,5 @@ fn sequence_batch(
     let has_moved = feed::advance(db, text, &moved, &step)?;
     backlog.notices.drain(..step.numbered.len());
     backlog.behind = has_moved.then_some(moved);
-    Ok(Some(head).filter(|_| has_moved && is_all && head.journal_number() == last))
+    Ok((has_moved && is_all && head.journal_number() == last).then_some(head))
 }

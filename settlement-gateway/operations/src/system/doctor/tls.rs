@@ -61,7 +61,7 @@ fn handshake(bank: &Deployment, uri: &Uri, clock: Ahead) -> io::Result<()> {
     let mut roots = RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() };
     roots.add_parsable_certificates(bank.webhooks.authorities().unwrap_or_default());
     let config = ClientConfig::builder_with_details(
-        Arc::new(crypto::ring::default_provider()),
+        Arc::new(crypto::aws_lc_rs::default_provider()),
         Arc::new(clock),
     );
     let config = config.with_safe_default_protocol_versions().map_err(Error::other)?;

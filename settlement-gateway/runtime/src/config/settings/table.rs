@@ -44,7 +44,7 @@ pub const KEYS: &[Key] = &[
         allowed: "none, or the path of a file that only its owner can access",
         set: |it, text| {
             let path = (!text.is_empty()).then(|| PathBuf::from(text))?;
-            it.access.pin_file = Some(path).filter(|_| text != "none");
+            it.access.pin_file = (text != "none").then_some(path);
             Some(())
         },
     },
@@ -71,7 +71,7 @@ pub const KEYS: &[Key] = &[
         allowed: "none, or the path of a file on another disk",
         set: |it, text| {
             let path = (!text.is_empty()).then(|| PathBuf::from(text))?;
-            it.operations_file = Some(path).filter(|_| text != "none");
+            it.operations_file = (text != "none").then_some(path);
             Some(())
         },
     },
@@ -173,7 +173,7 @@ pub const KEYS: &[Key] = &[
         allowed: "beside, for the folder `page` next to the executable or in its package; or the path of another folder",
         set: |it, text| {
             let path = (!text.is_empty()).then(|| PathBuf::from(text))?;
-            it.public_page = Some(path).filter(|_| text != "beside");
+            it.public_page = (text != "beside").then_some(path);
             Some(())
         },
     },
@@ -182,7 +182,7 @@ pub const KEYS: &[Key] = &[
         allowed: "none, or the path of a folder with hundi.apk and assetlinks.json",
         set: |it, text| {
             let path = (!text.is_empty()).then(|| PathBuf::from(text))?;
-            it.android_app = Some(path).filter(|_| text != "none");
+            it.android_app = (text != "none").then_some(path);
             Some(())
         },
     },

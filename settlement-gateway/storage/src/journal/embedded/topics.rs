@@ -313,8 +313,8 @@ impl<'a> RunWriter<'a> {
 
 fn read_block(store: &Store, run: u64, first: &Row) -> Result<Vec<Row>, StoreError> {
     let bytes = store.get(&subject(run), &row_bytes(first))?;
-    let rows = bytes.iter().flat_map(|bytes| bytes.chunks_exact(size_of::<Row>()));
-    Ok(rows.filter_map(row).collect())
+    let rows = bytes.iter().flat_map(|bytes| bytes.as_chunks::<{ size_of::<Row>() }>().0);
+    Ok(rows.filter_map(|it| row(it)).collect())
 }
 
 fn subject(run: u64) -> Vec<u8> {

@@ -164,8 +164,8 @@ async fn numbers_before(
     let entries_from = cut(entries.len(), numbers.last().copied());
     let mentions_from = cut(mentions.len(), mentions.last().map(|row| row.get(0)));
     for row in &mentions {
-        let bytes = row.get::<_, &[u8]>(1).chunks_exact(size_of::<i64>());
-        numbers.extend(bytes.filter_map(|it| it.first_chunk().map(|it| i64::from_be_bytes(*it))));
+        let bytes = row.get::<_, &[u8]>(1).as_chunks().0;
+        numbers.extend(bytes.iter().copied().map(i64::from_be_bytes));
     }
     let from = entries_from.max(mentions_from);
     numbers.retain(|number| (from..before).contains(number));
@@ -229,8 +229,8 @@ async fn numbers_after(
     // The `entry` and `mention` queries each return at least their lowest `max` event numbers, or
     // all of them, so the lowest `max` of the merged list skip no match.
     for row in &mentions {
-        let bytes = row.get::<_, &[u8]>(0).chunks_exact(size_of::<i64>());
-        numbers.extend(bytes.filter_map(|it| it.first_chunk().map(|it| i64::from_be_bytes(*it))));
+        let bytes = row.get::<_, &[u8]>(0).as_chunks().0;
+        numbers.extend(bytes.iter().copied().map(i64::from_be_bytes));
     }
     numbers.retain(|number| *number > after);
     numbers.sort_unstable();

@@ -6,7 +6,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use tokio_postgres_rustls::MakeRustlsConnect;
-use tokio_rustls::rustls::crypto::ring;
+use tokio_rustls::rustls::crypto::aws_lc_rs;
 use tokio_rustls::rustls::pki_types::CertificateDer;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
@@ -37,7 +37,7 @@ pub(super) fn connector(roots: &Path) -> io::Result<MakeRustlsConnect> {
     if store.is_empty() {
         return Err(wrong(&"none could be parsed"));
     }
-    let config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()));
+    let config = ClientConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()));
     let config = config.with_safe_default_protocol_versions().map_err(io::Error::other)?;
     let mut config = config.with_root_certificates(store).with_no_client_auth();
     config.alpn_protocols.push(PROTOCOL.to_vec());
@@ -84,7 +84,7 @@ kMyx8vW6X4sD
     async fn serve(listener: TcpListener, direct: bool) {
         let certificate = CertificateDer::from_pem_slice(CERTIFICATE.as_bytes()).unwrap();
         let key = PrivateKeyDer::from_pem_slice(KEY.as_bytes()).unwrap();
-        let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()));
+        let config = ServerConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()));
         let config = config.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
         let mut config = config.with_single_cert(vec![certificate], key).unwrap();
         config.alpn_protocols.push(b"postgresql".to_vec());
