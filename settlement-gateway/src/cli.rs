@@ -116,7 +116,8 @@ enum Command {
     #[command(after_help = r#"Example:
   hundi-gateway setup --name "Example Bank" --time-zone Asia/Kolkata \
     --public-url pay.example.org --backoffice-url desk.example.org:8443 \
-    --second-disk /mnt/second/hundi --offline-keys /mnt/keys/hundi --trial"#)]
+    --second-disk /mnt/second/hundi --offline-keys /mnt/keys/hundi \
+    --offsite /mnt/far/hundi --trial"#)]
     Setup(setup::production::SetupArgs),
     /// Create a bank's keys, certificates and genesis file.
     Init(setup::InitArgs),
@@ -334,13 +335,14 @@ enum Command {
     #[command(after_help = "Example:
   hundi-gateway backup /mnt/second/hundi/before-upgrade.backup")]
     Backup(backup::BackupArgs),
-    /// Restore the bank from its mirror or database.
+    /// Restore the bank from its mirror, off-site copy or database.
     ///
-    /// Recovers every acknowledged change, audits the books and resumes. With PostgreSQL, recover
-    /// the database first. Exits with status 1 if the bank stays stopped.
+    /// Audits the books and resumes. The off-site copy may lack the last seconds. With PostgreSQL,
+    /// recover the database first. Exits with status 1 if the bank stays stopped.
     #[command(after_help = "Examples:
   hundi-gateway restore --dry-run
-  hundi-gateway restore /mnt/second/hundi/mirror.sqlite")]
+  hundi-gateway restore /mnt/second/hundi/mirror.sqlite
+  hundi-gateway restore s3://books/hundi --identity backup-key.txt")]
     Restore(restore::RestoreArgs),
     /// Rebuild the books from backups and device records.
     ///

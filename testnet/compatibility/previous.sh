@@ -19,18 +19,13 @@ END
 # Both releases' crates have the same names and hashes, so in a shared target directory they would overwrite each other. Instead, the
 # new directory starts with a copy of the compiled third-party crates. Cargo rebuilds those whose version or features differ.
 previous_cargo() {
-    local dir=$1 built=${CARGO_TARGET_DIR:-$PWD/target}/debug part
+    local dir=$1 built=${CARGO_TARGET_DIR:-$PWD/target}/debug/build
     shift
     require_previous_release
     rm -rf "$dir"
-    mkdir -p "$dir/target/debug"
+    mkdir -p "$dir/target/debug/build"
     git archive "$PREVIOUS_RELEASE" | tar -x -C "$dir"
-    for part in .fingerprint build deps; do
-        [ -d "$built/$part" ] || continue
-        mkdir "$dir/target/debug/$part"
-        # Not hard links: Cargo rewrites some files in place. In deps, a name without a dot is one of our programs or tests.
-        find "$built/$part" -mindepth 1 -maxdepth 1 ! -name 'hundi*' ! -name 'libhundi*' \( -type d -o -name '*.*' \) \
-            -exec cp -a --reflink=auto -t "$dir/target/debug/$part" {} +
-    done
+    # Not hard links: Cargo rewrites some files in place.
+    [ ! -d "$built" ] || find "$built" -mindepth 1 -maxdepth 1 ! -name 'hundi*' -exec cp -a --reflink=auto -t "$dir/target/debug/build" {} +
     (cd "$dir" && CARGO_TARGET_DIR=$PWD/target CARGO_INCREMENTAL=0 cargo "$@")
 }

@@ -282,7 +282,7 @@ impl From<HandleError> for Problem {
         };
         let problem = match &error {
             HandleError::Stopped => Self::conflict(advised(
-                "nothing was changed. Run `rebuild` to update a stale copy; use `resume` only if no newer copy ever ran",
+                "nothing was changed. `status` says how to update a stale copy; use `resume` only if no newer copy ever ran",
             )),
             HandleError::UnknownCustomer(_) => {
                 Self::not_found(advised("check the account, or open one with `account open`"))

@@ -417,7 +417,9 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
     for Account { name, account, .. } in closed {
         add("closed    ", &format!("{name} ({account}) received money after closing: pay it out"));
     }
-    if status.stopped {
+    if status.stopped && status.newer.is_some() {
+        add("STOPPED   ", "the bank pays and signs nothing, because its books may be out of date");
+    } else if status.stopped {
         let until = status.known_until.map(show_moment);
         let until = until.map_or_else(String::new, |at| format!("They are complete up to {at}. "));
         add(

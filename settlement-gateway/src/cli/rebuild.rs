@@ -144,6 +144,7 @@ pub(super) fn rebuild(dir: &Path, mut args: RebuildArgs) -> Result<Report, Failu
     if let Some(stale) = &books.newer {
         let needs = match stale.operations {
             _ if stale.is_lost_journal() => ". Pass an operations file with `--operations`",
+            _ if stale.is_unconfirmed() => "",
             0 => ", and run this command again",
             _ => {
                 ", and could not be imported: supply the data listed under MISSING, such as an account export"

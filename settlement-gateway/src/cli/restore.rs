@@ -29,7 +29,7 @@ const TASKS_SHOWN_MAX: usize = 5;
 pub(crate) struct RestoreArgs {
     /// The mirror, a copy of it, or the address of the off-site copy [default: the setting
     /// `mirror`]. Omit it with PostgreSQL.
-    #[arg(value_name = "FILE|ADDRESS")]
+    #[arg(value_name = "FILE")]
     file: Option<PathBuf>,
     /// The key file that opens the off-site copy: one of `backup_recipients`.
     #[arg(long, value_name = "FILE", requires = "file")]
@@ -62,8 +62,7 @@ pub(super) fn open_or_unpack(
     }
     let advice = if is_dry {
         "a dry run needs the bank's files in the directory, so first put its genesis, \
-         certificates, gateway.toml and hsm.json there. A real run takes them from the mirror or \
-         backup"
+         certificates, gateway.toml and any hsm.json there. A real run takes them from the copy"
     } else {
         "name a whole mirror or backup. If an earlier release wrote it, first put its genesis, \
          certificates, gateway.toml and hsm.json there"
@@ -144,7 +143,7 @@ pub(super) fn execute(dir: &Path, args: RestoreArgs) -> Result<Report, Failure> 
             add(
                 "",
                 &format!(
-                    "This copy has every change up to {until}, and may lack later ones.{next}"
+                    "This copy has every change up to {until}, and may lack later ones: `status` lists what to check.{next}"
                 ),
             );
         }

@@ -178,14 +178,12 @@ pub fn page_build() -> Result<PathBuf, FindError> {
     Ok(target.join("page-build"))
 }
 
-/// Returns the directory of the binaries that belong with `executable`. Test executables are one
-/// level deeper, in `deps`.
+/// Returns the directory of the binaries that belong with `executable`. Test executables are below
+/// it, in `build/PACKAGE/HASH/out`.
 fn binaries_dir(executable: &Path) -> PathBuf {
     let dir = executable.parent().unwrap_or(Path::new("."));
-    match dir.parent() {
-        Some(parent) if dir.ends_with("deps") => parent.to_owned(),
-        _ => dir.to_owned(),
-    }
+    let build = dir.ancestors().nth(3).filter(|it| dir.ends_with("out") && it.ends_with("build"));
+    build.and_then(Path::parent).unwrap_or(dir).to_owned()
 }
 
 /// Returns the Cargo that started this executable, unless the test runner has built the binaries:
@@ -264,9 +262,9 @@ mod tests {
     }
 
     #[test]
-    fn binaries_dir_skips_deps_directory() {
+    fn binaries_dir_is_above_the_build_directory() {
         let of = |path: &str| binaries_dir(Path::new(path));
         assert_eq!(of("/t/debug/hundi-testnet"), Path::new("/t/debug"));
-        assert_eq!(of("/t/debug/deps/it-0123"), Path::new("/t/debug"));
+        assert_eq!(of("/t/debug/build/hundi-kit/0123/out/it-0123"), Path::new("/t/debug"));
     }
 }

@@ -108,14 +108,18 @@ pub async fn flush(app: &Service) {
     if is_enabled(app)
         && let Err(problem) = ship(app).await
     {
-        tracing::warn!(?problem, "the off-site copy lacks the last changes until the next start");
+        tracing::warn!(
+            error = problem.to_dto().detail,
+            "the off-site copy lacks the last changes until the next start"
+        );
     }
 }
 
 /// Stops the bank, and leaves its series as it is for a restore.
 async fn stop_as_rolled_back(app: &Service) -> Result<(), Problem> {
-    let doubt = "the off-site copy has changes that the books lack, as after a machine's image was \
-                 put back. To get them, move the mirror and `journal` aside, and `restore` that copy";
+    let doubt = "the off-site copy has changes that these books lack. If the bank now runs on another \
+                 machine, stop this gateway for good. If an old image was put back, stop it, move \
+                 the mirror and `journal` aside, and `restore` the off-site copy";
     tracing::error!("{doubt}");
     let marker = StaleJournal::unconfirmed(doubt.to_owned());
     app.bank.handle(vec![Input::Restored { since: app.clock.now() }]).await?;
@@ -141,7 +145,7 @@ async fn maintain_base(app: &Service) -> Result<Next, Problem> {
             check_room(&bank.dir, bytes.saturating_mul(2))?;
             shipper.renew_base(&series, now, is_wanted)?;
         }
-        shipper.check_newest(&series).map(|()| Some(is_due))
+        io::Result::Ok(Some(is_due))
     });
     let is_renewed = done.await?.map_err(Problem::conflict)?;
     if is_renewed == Some(true) {

@@ -33,7 +33,7 @@ fn png_and_svg_have_white_quiet_zone() {
     assert_eq!(side, 232);
     assert_eq!(pixels.iter().position(|grey| *grey != 255), Some(32 * side + 32));
     let svg = hundi_qr::svg("A").unwrap();
-    assert!(svg.contains(r##"width="232" height="232" fill="#fff""##), "{svg}");
+    assert!(svg.contains(r##"d="M0 0h232v232H0z" fill="#fff""##), "{svg}");
     assert!(svg.contains(r#"d="M32 32"#), "{svg}");
 }
 

@@ -273,7 +273,10 @@ pub fn from_records(
     }
     // If the journal lost events that a gateway saw committed, the online payments among them
     // survive only in a recovery log. If no log was imported, keep the journal marked as stale.
-    let stale = stale.or(saved_marker.filter(|it| it.is_lost_journal() && operations.is_empty()));
+    // A rebuild cannot confirm the books against the off-site copy either.
+    let stays =
+        |it: &StaleJournal| it.is_unconfirmed() || it.is_lost_journal() && operations.is_empty();
+    let stale = stale.or(saved_marker.filter(stays));
     if stale.is_some() {
         unit.events.push(bank.stop_as_restored(now, since));
     }

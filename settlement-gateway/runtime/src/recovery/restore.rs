@@ -148,7 +148,7 @@ pub fn restore_copy(
     if let Some(own) = own.filter(is_other) {
         return Err(refusal(
             own,
-            "the settings name this other mirror: restore from it, or move it aside",
+            "the settings name this other mirror: restore from it, or move it aside if it is older. `restore --dry-run` shows the last event of each",
         ));
     }
     let staging = home.dir().join(if run == Run::Dry { DRY_STAGING } else { STAGING });

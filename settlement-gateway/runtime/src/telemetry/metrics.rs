@@ -477,6 +477,6 @@ mod tests {
         let documented = text.lines().filter(|line| line.starts_with(&format!("| `{PREFIX}_")));
         let rows = rows();
         assert_eq!(documented.collect::<Vec<_>>(), rows, "\n{}", rows.join("\n"));
-        assert_eq!(rows.len(), 36);
+        assert_eq!(rows.len(), 38);
     }
 }

@@ -73,8 +73,8 @@ impl Download {
         Origin::Offsite { until: self.fetched.until, is_cut_short: self.fetched.is_cut_short }
     }
 
-    /// Gives a new machine what the restored settings expect. Returns a warning for each folder that
-    /// it had to create.
+    /// Gives a new machine what the restored settings expect. Returns what the operator
+    /// should check.
     pub(super) fn finish(&self, home: &Home, bank: &Deployment) -> Result<Vec<String>, Failure> {
         save_credentials(home, &self.address)?;
         self.identities.prove(home, &bank.backups.recipients)?;
@@ -84,7 +84,11 @@ impl Download {
         };
         let warning =
             |it: &Path| format!("created {}: check that it is on a second disk", it.display());
-        Ok(folders.filter(create).map(warning).collect())
+        let other = bank.backups.offsite.as_ref().filter(|it| **it != self.address);
+        let other = other.map(|it| {
+            format!("the setting `offsite` still names {it}: correct it if the copy has moved")
+        });
+        Ok(folders.filter(create).map(warning).chain(other).collect())
     }
 }
 

@@ -106,7 +106,7 @@ fn parse_url(text: &str) -> Result<Site, &'static str> {
 /// Like the setting, but a folder's path may be relative.
 pub(crate) fn parse_offsite(text: &str) -> Result<Address, &'static str> {
     match std::path::absolute(text) {
-        Ok(folder) if !text.contains("://") => Ok(Address::Folder(folder)),
+        Ok(folder) if !text.contains(":/") => Ok(Address::Folder(folder)),
         _ => text.parse(),
     }
 }
@@ -186,7 +186,7 @@ pub(crate) fn execute(dir: &Path, args: SetupArgs) -> Result<Report, Failure> {
         add(
             "TRIAL        ",
             format!(
-                "the signing keys are in {}, and in no backup: keep a copy",
+                "the signing keys are in {}, and in no backup: keep a copy in another building",
                 home.dir().join("keys").display()
             ),
         );

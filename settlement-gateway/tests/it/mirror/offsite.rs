@@ -201,10 +201,36 @@ fn machine_put_back_to_an_old_image_stops() {
     let (process, api) = bank.start();
     let status = until(&api, "/v1/status", |it| it["stopped"] == true && !it["newer"].is_null());
     assert!(status.to_string().contains("off-site copy has changes"), "{status}");
-    drop(process);
+    process.terminate().unwrap();
+    assert_eq!(report(&bank.dir, &["rebuild"]).1["stopped"], true, "no rebuild has those changes");
+    assert_eq!(bank.start().1.read("/v1/status")["stopped"], true);
     bank.lose_machine();
     bank.restore_from(&bank.path("far"));
     assert_eq!(balance(&bank.start().1, &account), 105);
+}
+
+#[test]
+fn old_machine_stops_once_the_bank_runs_on_another() {
+    let [old, new] = [(); 2].map(|()| Bank::shipping_to("$PWD/far"));
+    let (_process, api) = old.start();
+    let (_, account) = open(&api, "Asha", 11, 101, 1);
+    shipped(&api);
+    new.shell(&format!(
+        "rm -r bank/*; cp -a {} bank; cp {} .",
+        old.path("kept/keys"),
+        old.path("key")
+    ));
+    // Both machines share this file system, so the new one needs another mirror.
+    let (mirror, far) = (new.path("disk/mirror"), old.path("far"));
+    let own = [("HUNDI_GATEWAY_MIRROR", &*mirror), ("HUNDI_GATEWAY_OPERATIONS_FILE", "none")];
+    json_with(
+        command(&new.dir, &["--json", "restore", &far, "--identity", &new.path("key")]).envs(own),
+    );
+    let (_successor, new_api) = (spawn_with(&new.dir, &[], &own), connect(&new.dir));
+    until(&api, "/v1/status", |it| it["stopped"] == true);
+    let cash = json!({ "kind": "withdraw", "account": account, "amount_minor": 100 });
+    assert_eq!([&api, &new_api].map(|it| it.post("/v1/operations", &cash).0), [409, 200]);
+    shipped(&new_api);
 }
 
 #[test]

@@ -4,6 +4,7 @@ use super::tls;
 use crate::system::backups::LastBackup;
 use crate::system::protection;
 use hundi_gateway_runtime::config::deployment::{Deployment, folder_of};
+use hundi_gateway_runtime::config::offsite::Address;
 use hundi_gateway_runtime::keys::{BANK_FILE, ROOT_FILE};
 use hundi_gateway_runtime::recovery::encrypted::is_proven;
 use hundi_gateway_runtime::telemetry::stalls;
@@ -51,14 +52,16 @@ pub fn of_machine(bank: &Deployment, now: u64) -> (Vec<Finding>, bool) {
     } else {
         found.extend(backups(bank, now));
     }
-    if bank.backups.offsite.is_none() && !bank.is_postgres {
-        let problem = "there is no off-site copy: one fire or theft takes the books and the mirror";
-        found.push(Finding::new(
-            "offsite",
-            problem,
-            "set `offsite` to a bucket, or to a folder in another building",
-        ));
-    }
+    let problem = match &bank.backups.offsite {
+        _ if bank.is_postgres || is_stalled => None,
+        None => Some("there is no off-site copy: one fire or theft takes the books and the mirror"),
+        Some(Address::Folder(far)) if disk(far) == disk(&bank.dir) => {
+            Some("the off-site copy is on the same disk as the books")
+        }
+        Some(_) => None,
+    };
+    let fix = "set `offsite` to a bucket, or to a folder in another building";
+    found.extend(problem.map(|problem| Finding::new("offsite", problem, fix)));
     found.extend(keys(&bank.dir));
     found.extend(bank.urls.iter().filter_map(|(name, url)| tls::check(bank, name, url.as_deref())));
     for name in &bank.unset_limits {
@@ -67,6 +70,10 @@ pub fn of_machine(bank: &Deployment, now: u64) -> (Vec<Finding>, bool) {
         found.push(Finding::new("staff", problem, format!("set `{name} = \"recommended\"`")));
     }
     (found, is_stalled)
+}
+
+fn disk(path: &Path) -> Option<u64> {
+    path.metadata().map(|it| it.dev()).ok()
 }
 
 fn backups(bank: &Deployment, now: u64) -> Vec<Finding> {
@@ -117,7 +124,6 @@ fn backups(bank: &Deployment, now: u64) -> Vec<Finding> {
         }
         Some(_) => {}
     }
-    let disk = |path: &Path| path.metadata().map(|it| it.dev()).ok();
     let is_beside_books = |folder: &Path| !bank.is_postgres && disk(folder) == disk(&bank.dir);
     if bank.backups.dir.as_deref().is_some_and(is_beside_books) {
         add(

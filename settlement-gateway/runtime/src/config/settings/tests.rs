@@ -39,6 +39,7 @@ fn example_file_lists_every_setting_with_its_default() {
             "backup_recipients" => "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p",
             "outbound_proxy" => "http://proxy.example.org:3128",
             "mdns" | "extend_idle_limits" => "false",
+            "offsite" => "s3://books",
             "profile" => "demo",
             "gatt_only" | "limit_logins" => "true",
             "ble" => "hci1",

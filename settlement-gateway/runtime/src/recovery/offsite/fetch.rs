@@ -113,7 +113,11 @@ pub fn fetch(
     let is_chosen = |it: &String| bank.is_none_or(|bank| it.ends_with(&format!("-{bank}")));
     let folders = store.list("", "")?.into_keys().filter(|it| anchor.may_own(it) && is_chosen(it));
     let folder = match &*Vec::from_iter(folders) {
-        [] => return Err(Error::other("there is no copy of this bank: check the address")),
+        [] => {
+            return Err(Error::other(
+                "there is no copy of this bank: check the address, and that the key file and `keys` are this bank's",
+            ));
+        }
         [folder] => folder.clone(),
         all => {
             let why =
@@ -139,7 +143,9 @@ pub fn fetch(
         }
     }
     let first = damage.first().map_or("it has no series", |it| it);
-    Err(Error::other(format!("no base can be used. {first}")))
+    Err(Error::other(format!(
+        "no base can be used. {first}. Check that --identity is a key of `backup_recipients`"
+    )))
 }
 
 /// One bank's folder, and the means to read it.

@@ -39,7 +39,8 @@ pub enum Shipment {
     Until(u64),
     /// The series has no tested base yet.
     NeedsBase,
-    /// The copy has changes that the books lack: they have gone back in time.
+    /// The copy has changes that the books lack: they have gone back in time, or another gateway
+    /// has taken over.
     Ahead,
 }
 
@@ -124,6 +125,10 @@ impl Shipper {
             return Ok(Shipment::Ahead);
         }
         progress.is_compared = true;
+        // A bank that was restored elsewhere begins a later series.
+        if list_numbered(&self.store, "")?.pop().is_some_and(|it| it > series.name) {
+            return Ok(Shipment::Ahead);
+        }
         let name = increment_name(&series.name, series.increments + 1);
         let pending = match progress.pending.take().filter(|it| it.name == name) {
             Some(pending) => pending,
@@ -171,18 +176,6 @@ impl Shipper {
             self.outbox.update(&series.name, |it| it.base = None).map_err(Error::other)?;
         }
         Ok(!is_whole || now.abs_diff(base.at) >= self.schedule.every_seconds)
-    }
-
-    /// Fails if a restore would prefer another series to this one.
-    pub fn check_newest(&self, series: &Series) -> io::Result<()> {
-        match list_numbered(&self.store, "")?.pop().filter(|it| *it > series.name) {
-            None => Ok(()),
-            Some(other) => Err(Error::other(format!(
-                "another gateway has begun the series {}/{other}, which a restore would use. Stop \
-                 the gateway that is not the bank's, and delete its series",
-                bank_folder(self.bank.0, self.bank.1)
-            ))),
-        }
     }
 
     /// Uploads a base and restores it again. Only then does it count, and may older ones go.

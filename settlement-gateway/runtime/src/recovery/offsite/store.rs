@@ -172,7 +172,7 @@ impl Store {
 
 /// The folder itself is never created: without it, its disk is not mounted.
 fn mounted(root: &Path) -> io::Result<PathBuf> {
-    let missing = || Error::other("the folder is missing: mount its disk, or create it");
+    let missing = || Error::other("the folder is missing: check its path, and mount its disk");
     root.is_dir().then(|| root.to_owned()).ok_or_else(missing)
 }
 
@@ -205,7 +205,9 @@ impl S3 {
         let region = region.unwrap_or_else(|| "us-east-1".to_owned());
         let url = endpoint.or(url).unwrap_or_else(|| format!("https://s3.{region}.amazonaws.com"));
         let invalid = |why: String| Error::other(format!("cannot use the server {url}: {why}"));
-        let parsed = url.parse().map_err(|_| invalid("it is not a URL".to_owned()))?;
+        let parsed = url
+            .parse()
+            .map_err(|_| invalid("give a URL that begins with https:// or http://".to_owned()))?;
         let bucket = Bucket::new(parsed, UrlStyle::Path, name, region);
         let bucket = bucket.map_err(|it| invalid(it.to_string()))?;
 
@@ -252,7 +254,12 @@ impl S3 {
         let code = text.split_once("<Code>").and_then(|it| it.1.split_once('<')).map(|it| it.0);
         let kind = if code == Some("NoSuchKey") { ErrorKind::NotFound } else { ErrorKind::Other };
         let reason = code.or(status.canonical_reason()).unwrap_or_default().escape_debug();
-        Err(Error::new(kind, format!("the server answers {} {reason}", status.as_u16())))
+        let advice = match status.as_u16() {
+            401 | 403 => ": check the AWS variables, their permissions and this machine's clock",
+            301 | 400 | 404 => ": check the bucket's name and AWS_REGION",
+            _ => "",
+        };
+        Err(Error::new(kind, format!("the server answers {} {reason}{advice}", status.as_u16())))
     }
 
     fn list(&self, prefix: &str, after: Option<&str>) -> io::Result<Vec<(String, u64)>> {
