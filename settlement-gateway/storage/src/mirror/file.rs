@@ -46,7 +46,7 @@ pub(super) type Key = (Vec<u8>, Vec<u8>);
 /// An open mirror file.
 #[derive(Debug)]
 pub(super) struct MirrorFile {
-    path: PathBuf,
+    pub(super) path: PathBuf,
     /// The file's device and inode.
     identity: (u64, u64),
     pub(super) connection: Connection,
@@ -78,7 +78,7 @@ impl MirrorFile {
                 return Ok(None);
             }
             sqlite::configure(&connection)?;
-            freshness::finish_checkpoint(&connection)?;
+            freshness::finish_checkpoint(&connection, path)?;
             let read = |row: &rusqlite::Row<'_>| <([u8; 32], u16, u16)>::try_from(row);
             let origin =
                 connection.query_row("SELECT network, bank, format FROM mirror", (), read)?;

@@ -1,18 +1,22 @@
 //! Marks by which a restore can tell that a mirror lacks acknowledged changes.
 //!
 //! The newest commits are in the write-ahead log. To notice its loss, the main file's `user_version`
-//! is 1 after every checkpoint, and the log's first commit sets it back to 0.
+//! is 1 after every checkpoint, and the log's first commit sets it back to 0. A crash between the
+//! two leaves an empty log too, so a file beside the mirror shows that a checkpoint is under way.
 
 use super::file::MirrorFile;
-use super::{BankId, MirrorError, Position, unavailable};
+use super::{BankId, MirrorError, Position, unavailable, with_suffix};
 use crate::db::sqlite;
 use hundi_ledger::codec;
 use rusqlite::Connection;
+use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
 /// The size at which the log is checkpointed: SQLite's default.
 const LOG_BYTES_MAX: u64 = 4 << 20;
+
+const CHECKPOINT_SUFFIX: &str = "-checkpoint";
 
 const LOG_HEADER_BYTES: u64 = 32;
 const FRAME_HEADER_BYTES: u64 = 24;
@@ -43,8 +47,13 @@ impl MirrorFile {
 
     fn marked<T>(&self, checkpoint: fn(&Connection) -> rusqlite::Result<T>) -> rusqlite::Result<T> {
         self.connection.pragma_update(None, "user_version", 1)?;
+        // Without the file, a crash here only makes `restore` ask for `--accept-outdated`.
+        let flag = with_suffix(&self.path, CHECKPOINT_SUFFIX);
+        drop(fs::File::create(&flag));
         let done = checkpoint(&self.connection);
-        self.connection.pragma_update(None, "user_version", 0).and(done)
+        let unmarked = self.connection.pragma_update(None, "user_version", 0);
+        drop(fs::remove_file(flag));
+        unmarked.and(done)
     }
 
     /// Whether the log ends within a frame, as after a power cut or an interrupted copy.
@@ -72,11 +81,11 @@ fn needs_log(mirror: &Connection) -> rusqlite::Result<bool> {
     mirror.pragma_query_value(None, "user_version", |row| row.get(0))
 }
 
-/// Clears the mark that a crash during a checkpoint has left in a mirror that has its log.
-pub(super) fn finish_checkpoint(mirror: &Connection) -> rusqlite::Result<()> {
+/// Clears the mark that a crash during a checkpoint has left in a mirror that lacks nothing.
+pub(super) fn finish_checkpoint(mirror: &Connection, path: &Path) -> rusqlite::Result<()> {
     // SQLite ignores a damaged log, so the file's size proves nothing.
     let frames: i64 = mirror.query_row("PRAGMA wal_checkpoint(NOOP)", (), |row| row.get(1))?;
-    if frames > 0 && needs_log(mirror)? {
+    if (frames > 0 || with_suffix(path, CHECKPOINT_SUFFIX).exists()) && needs_log(mirror)? {
         mirror.pragma_update(None, "user_version", 0)?;
     }
     Ok(())

@@ -81,6 +81,22 @@ fn retired_truncated_or_damaged_mirror_is_refused_with_its_cause() {
 }
 
 #[test]
+fn mirror_of_a_gateway_killed_at_the_end_of_a_checkpoint_restores() {
+    let bank = Bank::new();
+    let (process, api) = bank.start();
+    let (_, account) = open(&api, "Asha", 11, 501, 1);
+    process.terminate().unwrap();
+    let mirror = rusqlite::Connection::open(&bank.mirror).unwrap();
+    mirror.pragma_update(None, "user_version", 1).unwrap();
+    drop(mirror);
+    bank.lose_directory();
+    fails(&bank.dir, &["restore"], 2, "lacks its `-wal` file");
+    bank.shell("touch disk/operations.mirror-checkpoint");
+    json(&bank.dir, &["restore"]);
+    assert_eq!(balance(&bank.start().1, &account), 500);
+}
+
+#[test]
 fn lost_log_is_noticed_after_checkpoints() {
     let bank = Bank::new();
     let (process, api) = bank.start();

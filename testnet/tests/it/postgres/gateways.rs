@@ -154,6 +154,8 @@ fn pay(
 #[ignore = "postgres: needs postgres"]
 fn payments_settle_once_across_database_and_gateway_kills() {
     let mut bank = Bank::create();
+    let mut books = bank.node("b").command(&["init", "--books"]);
+    assert!(books.env("HUNDI_GATEWAY_STORE", url(bank.server.dir())).status().unwrap().success());
     let starting = NAMES.map(|name| bank.begin(name, bank.server.dir(), "none"));
     let mut gateways = starting.map(|gateway| gateway.finish().unwrap());
     let dirs = NAMES.map(|name| bank.dir(name));
