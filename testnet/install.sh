@@ -17,7 +17,8 @@ SCHEMATHESIS=schemathesis==4.32.5
 KUBERNETES_VALIDATE=kubernetes-validate==1.37.0
 BROKER_CLIENTS=(pika==1.5.2 nats-py==2.17.0)
 PYTHON_CLIENT=(openapi-python-client==0.29.1 ruff==0.17.9 standardwebhooks==1.4.2)
-TYPESCRIPT_CLIENT=(@hey-api/openapi-ts@0.99.0 typescript@7.1.2 @types/node@26.6.13 standardwebhooks@1.4.2)
+# Hey API needs the compiler's JavaScript API, which TypeScript 7 lacks.
+TYPESCRIPT_CLIENT=(@hey-api/openapi-ts@0.99.0 typescript@6.0.3 @types/node@26.6.13 standardwebhooks@1.4.2)
 PYTHON_LINTERS=(ruff==0.17.9 mypy==2.5.0)
 JS_LINTERS=(eslint@10.17.0 @eslint/js@10.0.1 globals@17.16.0 typescript@7.1.2 @types/node@26.6.13)
 

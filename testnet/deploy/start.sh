@@ -118,7 +118,7 @@ mv /mnt/second/hundi/mirror.* /mnt/keys && mount -o remount,bind,ro /mnt/keys
 hundi-bank restore /mnt/keys/mirror.sqlite
 systemctl enable --now hundi-gateway
 [ "$(hundi-bank --json status | jq -c '[.sealing_key, .settled]')" = "$before" ]
-eventually hundi-bank doctor
+eventually hundi-bank doctor --identity /mnt/keys/hundi/backup-key.txt
 
 # The building is lost, and only the HSM, the removable drive and the off-site copy are left.
 kill "$gateway" && wait "$gateway"

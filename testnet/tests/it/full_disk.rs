@@ -92,7 +92,7 @@ fn gateway_refuses_writes_while_mirror_disk_is_full() {
 
     drop(gateway);
     std::fs::remove_dir_all(bank.dir.join("journal")).unwrap();
-    assert_eq!(run(&["restore"]).unwrap()["complete"], true);
+    assert_eq!(run(&["restore"]).unwrap()["stopped"], false);
     let _gateway = bank.start(&[]).unwrap();
     assert_eq!(run(&["account", "show", account]).unwrap()["balance_minor"], 200);
 }

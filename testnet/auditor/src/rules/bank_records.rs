@@ -8,7 +8,7 @@ use crate::decoded::DecodedFacts;
 use crate::facts::ItemNumber;
 use crate::records::{Author, CLOSE, Checkpoint, Item, Live, Record};
 use crate::run::{Bank, Broken, Invariant};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Checks that a bank's records verify, that no two share an identity and version, and that its
 /// latest checkpoints match its journal.
@@ -46,7 +46,10 @@ fn version(record: &Record) -> Option<(u8, Option<Author>, u16, u32)> {
 fn conflicting_versions(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     let mut contents = BTreeMap::new();
     let mut found = Vec::new();
-    for item in bank.facts.signed.iter().filter_map(|number| known.item(*number)) {
+    // A rebuild publishes again what another copy of the journal has signed.
+    let lost = BTreeSet::from_iter(bank.facts.lost_items());
+    let own = bank.facts.signed.iter().filter(|it| !lost.contains(it));
+    for item in own.filter_map(|number| known.item(*number)) {
         let Some(version) = version(&item.record) else { continue };
         let first = *contents.entry(version).or_insert(item.id);
         if first != item.id {

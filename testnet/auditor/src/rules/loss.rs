@@ -30,7 +30,9 @@ pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
         found.extend(wrongly_unpaid(known, bank, decision));
     }
     for answer in bank.facts.answers.iter().filter(|answer| answer.last) {
+        let mut lost = bank.facts.lost_answers();
         if let Some(decision) = bank.intake.decisions.get(&answer.entry)
+            && !lost.any(|it| (it.entry, it.outcome) == (answer.entry, answer.outcome))
             && let Some(what) = unfounded(bank, decision, answer)
         {
             found.push(violation(Invariant::LossRule, what, &[answer.entry]));
