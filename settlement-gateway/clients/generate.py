@@ -109,7 +109,7 @@ def accept_dicts(models: Path, document: Path) -> None:
 def generate_typescript(document: Path, out: Path) -> None:
     programs = TOOLS / "typescript-client/node_modules/.bin"
     exports = {".": "./dist/index.js", "./client": "./dist/client/index.js"}
-    compiler = {"strict": True, "declaration": True, "target": "es2022", "module": "nodenext", "outDir": "dist", "types": []}
+    compiler = {"strict": True, "declaration": True, "target": "es2022", "module": "nodenext", "rootDir": "src", "outDir": "dist"}
     (out / "package.json").write_text(json.dumps({"name": PACKAGE, "version": VERSION, "type": "module", "exports": exports}, indent=2))
     (out / "tsconfig.json").write_text(json.dumps({"compilerOptions": compiler, "include": ["src"]}, indent=2))
     config = document.with_name("typescript.json")

@@ -11,6 +11,9 @@ use crate::facts::{Account, DebtList};
 use crate::intake::{Decision, Expectation};
 use crate::run::{Bank, Broken, Invariant};
 
+/// Outcome code of a late payment that staff have denied.
+const DENIED: u8 = 17;
+
 /// Checks who pays a late payment and who receives it, and that every list of debts is complete.
 pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     let mut found = Vec::new();
@@ -126,7 +129,8 @@ fn describe_loss(
     let Some(debt) = list.open.iter().find(|debt| debt.entry == id) else {
         let is_over = books.paid(&id).peak >= i128::from(header.amount)
             || is_waived(bank, decision)
-            || is_denied(bank, decision);
+            || is_denied(bank, decision)
+            || bank.facts.lost_answers().any(|it| it.entry == id && it.outcome == Some(DENIED));
         return (!is_over).then_some("is neither paid nor owed");
     };
     if debt.held {
