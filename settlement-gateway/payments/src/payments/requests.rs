@@ -35,6 +35,7 @@ use hundi_node_runtime::api::openapi::describe_operation;
 use hundi_node_runtime::api::pagination::Pagination;
 use hundi_service::money::parse_currency;
 use std::cmp::Reverse;
+use tokio::sync::{Mutex, MutexGuard};
 
 pub fn commands() -> Vec<Command> {
     vec![
@@ -318,6 +319,16 @@ fn parse_share_id(id: &str) -> Result<Option<(EscrowId, usize)>, Problem> {
     Ok(EscrowId::of_share(&parse::<PaymentId>(id, "request")?.0))
 }
 
+/// One lock for each group of request IDs.
+#[derive(Default)]
+struct RequestLocks([Mutex<()>; 32]);
+
+/// Keeps this gateway from ending a request while it pays it.
+async fn lock_request<'a>(app: &'a Service, id: &str) -> Result<MutexGuard<'a, ()>, Problem> {
+    let (locks, id) = (&app.domain::<RequestLocks>().0, parse::<PaymentId>(id, "request")?);
+    Ok(locks[usize::from(id.0[15]) % locks.len()].lock().await)
+}
+
 /// Pays a payment request. Accepting it again returns the same payment.
 async fn accept(call: Call, body: Accept) -> Result<PaymentDetail, Problem> {
     let (app, me) = (call.app.clone(), call.by.clone());
@@ -331,6 +342,7 @@ async fn pay_once(
     if let Some(share) = parse_share_id(&id)? {
         return split_bills::accept(&app, &me, share, &body).await;
     }
+    let _turn = lock_request(&app, &id).await?;
     let (request, state) = match load_own_request(&app, &me, &id, |request| request.payer).await {
         // Restoring a database backup loses recent payment requests. If this one was already paid,
         // the journal has a payment with the same ID: return that.
@@ -382,11 +394,13 @@ async fn decline(Call { app, by: me, at: id, .. }: Call) -> Result<Request, Prob
     if let Some(share) = parse_share_id(&id)? {
         return split_bills::decline(&app, &me, share).await;
     }
+    let _turn = lock_request(&app, &id).await?;
     let (request, state) = load_own_request(&app, &me, &id, |request| request.payer).await?;
     close_request(&app, &me, request, state, "declined").await
 }
 
 async fn withdraw(Call { app, by: me, at: id, .. }: Call) -> Result<Request, Problem> {
+    let _turn = lock_request(&app, &id).await?;
     let (request, state) = load_own_request(&app, &me, &id, |request| request.payee).await?;
     close_request(&app, &me, request, state, "withdrawn").await
 }

@@ -133,7 +133,12 @@ impl Cluster {
     pub(super) fn restore_offsite(&mut self) -> Result<()> {
         self.installations += 1;
         self.lose_mirror()?;
-        fs::remove_file(self.path("operations-0"))?;
+        for file in fs::read_dir(&self.root)? {
+            let file = file?;
+            if file.file_name().to_string_lossy().starts_with("operations-") {
+                fs::remove_file(file.path())?;
+            }
+        }
         make_dir(&self.dir(0).join("keys"))?;
         fs::copy(self.path("safe/keys/bank"), self.dir(0).join("keys/bank"))?;
         self.command(&["restore", "far", "--identity", "key"])
