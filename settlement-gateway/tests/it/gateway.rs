@@ -12,6 +12,8 @@ use hundi_gateway_runtime::keys::{self, Membership};
 use hundi_gateway_runtime::recovery::encrypted;
 use hundi_gateway_storage::journal::JournalLocation;
 use hundi_gateway_storage::journal::postgres::{self, Address, Postgres};
+use hundi_gateway_storage::journal::restore_detection;
+use hundi_gateway_storage::paths::new_bank_dir;
 use hundi_gateway_types::base::clock::Clock;
 use hundi_gateway_types::base::time_zone::Zone;
 use hundi_kit::files::{configure, copy_dir, write_stub_wallet};
@@ -281,7 +283,10 @@ pub async fn replica(home: &Home) -> Option<Home> {
     let dir = home.dir().with_added_extension("replica");
     (place(home).await != JournalLocation::Directory).then(|| {
         copy_dir(home.dir(), &dir).unwrap();
-        Home::open(&dir).unwrap()
+        let replica = Home::open(&dir).unwrap();
+        // Either gateway may start first, and begin the books.
+        restore_detection::mark(&new_bank_dir(&replica)).unwrap();
+        replica
     })
 }
 
