@@ -65,7 +65,7 @@ fn rebuild_keeps_later_limits_and_rules_and_imports_nobody_twice() {
     json(&bank.dir, &["risk", "rule", "large", "refuse", "--above", "1000"]);
     let members = bank.path("members.csv");
     fs::write(&members, "name,phone\nChitra,+91 98765 43210\n").unwrap();
-    let import = ["import", "csv", &members];
+    let import = ["import", "csv", &members, "--paper", &bank.path("invitations")];
     json(&bank.dir, &import);
     let accounts = api.read("/v1/accounts");
     let chitra = accounts["accounts"].as_array().unwrap().iter().find(|it| it["name"] == "Chitra");
