@@ -22,7 +22,8 @@ async fn call<T: Send + 'static>(
     rails::look_up(app, rail, move |it| work(it.core_banking().ok_or_else(missing)?)).await
 }
 
-/// Posts an entry, or follows one that was sent before.
+/// Posts an entry, or follows one that was sent before. Sends none while the core may hold a lost
+/// day's entries, because later ones repeat their money.
 pub async fn post(
     app: &Service,
     rail: &str,
@@ -30,6 +31,10 @@ pub async fn post(
 ) -> Result<Result<EntryOutcome, CallError>, Problem> {
     if !toggles::is_rail_on(app, rail).await? {
         return Ok(Err(CallError::NotSent(format!("the rail is off: run `rail on {rail}`"))));
+    }
+    if let Some(case) = cases::open_lost_day(app, rail).await? {
+        let why = format!("a restore has lost a day: resolve the rail case `{case}` first");
+        return Ok(Err(CallError::NotSent(why)));
     }
     Ok(call(app, rail, move |it| it.post_entry(&entry)).await)
 }

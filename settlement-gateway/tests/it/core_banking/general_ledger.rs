@@ -479,27 +479,42 @@ fn rebuild_posts_recovered_money_once() {
 }
 
 #[test]
-fn rebuild_without_operations_file_opens_case_for_lost_day() {
-    let (mut site, _core, account) = start_site(false);
-    let day = day_at(site.clock.now());
-    site.back_up();
-    fund(&site.staff(), &account, 700);
-    close_and_post(&site);
-    site.recover(Loss::Disk);
-    // `rebuild` follows the real clock, by which no day has ended since the backup.
-    site.kill();
-    let now = site.clock.now();
-    let gap = format!("INSERT INTO recovery VALUES (1000000, 0, {}, {now})", now - DAY);
-    let database = rusqlite::Connection::open(site.dir().join("register.sqlite")).unwrap();
-    database.execute_batch(&gap).unwrap();
-    drop(database);
-    site.recover(Loss::Nothing);
-    close_and_post(&site);
-    assert_eq!(entries(&site.staff(), &day), [Value::Null; 0]);
-    assert_entries_equal_trial_balance(&site.staff());
-    let cases = open_cases(&site.staff());
-    let references = Vec::from_iter(cases.iter().map(|it| text(&it["reference"])));
-    assert_eq!(references, [format!("entries {day}")]);
+fn posting_waits_until_a_lost_day_is_reversed() {
+    for has_operations_file in [false, true] {
+        let (mut site, core, account) = start_site(has_operations_file);
+        let day = day_at(site.clock.now());
+        site.back_up();
+        fund(&site.staff(), &account, 700);
+        close_and_post(&site);
+        site.kill();
+        if has_operations_file {
+            // Only an old copy of the file is left.
+            site.edit("operations", |file| file.split_inclusive('\n').take(1).collect());
+        }
+        site.recover(Loss::Disk);
+        // `rebuild` follows the real clock, by which no day has ended since the backup.
+        site.kill();
+        let now = site.clock.now();
+        let gap = format!("INSERT INTO recovery VALUES (1000000, 0, {}, {now})", now - DAY);
+        let database = rusqlite::Connection::open(site.dir().join("register.sqlite")).unwrap();
+        database.execute_batch(&gap).unwrap();
+        drop(database);
+        site.recover(Loss::Nothing);
+        close_and_post(&site);
+        assert_eq!(core.ledger_balance("2100", "INR"), FUNDED + 700);
+        let staff = site.staff();
+        assert_eq!(entries(&staff, &day), [Value::Null; 0]);
+        assert!(text(&all_entries(&staff)[0]["error"]).contains(&format!("entries {day}")));
+        let [case] = &open_cases(&staff)[..] else { panic!("expected one case") };
+        assert_eq!(case["reference"], format!("entries {day}"));
+
+        core.book("2100", "1100", rupees(FUNDS + 700));
+        let path = format!("/v1/rail-cases/{}/close", text(&case["id"]));
+        staff.ok(&path, &json!({ "reason": "Reversed" }));
+        post(&staff);
+        assert_eq!(core.ledger_balance("2100", "INR"), FUNDED);
+        assert_entries_equal_trial_balance(&staff);
+    }
 }
 
 #[test]

@@ -178,6 +178,13 @@ pub(crate) async fn report_lost_day(app: &Service, rail: &str, day: &str) -> Res
     report(app, rail, &reference, Finding { facts, ..Finding::default() }).await.map(drop)
 }
 
+/// Returns the reference of an open case for a lost day.
+pub(crate) async fn open_lost_day(app: &Service, rail: &str) -> Result<Option<String>, Problem> {
+    let active = projection::with_db(app, |db| ACTIVE.all(db)).await?.into_iter();
+    let mut open = active.filter(|it| it.rail == rail && it.facts.kind == RailCaseType::Balance);
+    Ok(open.find(|it| it.reference.starts_with(wording::LOST_DAY)).map(|it| it.reference))
+}
+
 async fn report_difference(
     app: &Service,
     (rail, reference): (&str, &str),

@@ -115,7 +115,7 @@ pub(super) fn description(facts: &Facts, notes: &Notes) -> String {
         Balance if notes.reference.starts_with(LOST_DAY) => {
             let day = &notes.reference[LOST_DAY.len()..];
             format!(
-                "A rebuild has lost {day}, and a later general ledger entry covers it. If the core already had that day's entries, it now counts them twice."
+                "A restore has lost {day}, and a later general ledger entry covers it. The core may already have that day's entries, so nothing is posted until this case is closed."
             )
         }
         Balance => {

@@ -101,7 +101,7 @@ async fn add_day(app: &Service, rail: &Rail, head: Option<Stored>) -> Result<boo
     for entry in day.entries.iter_mut().filter(|it| !(it.is_opening && settings.skips_opening)) {
         (entry.status, entry.changed_at) = (Status::Pending, app.clock.now());
     }
-    if day.is_lost && app.deployment.operations_file.is_none() {
+    if day.is_lost {
         core_ledger::report_lost_day(app, &rail.name, &day.date).await?;
     }
     log::append(app, &Stored { number, version: 0, day }).await.map(|()| true)
