@@ -26,7 +26,7 @@ pub(super) enum Check {
 
 impl Work<'_> {
     pub(crate) fn pay_refund(&mut self, id: Hash, header: &Header, refund: EntryContent) {
-        match self.check_refund(&id) {
+        match self.recount_and_check_refund(&id) {
             // Unlike a pending refund, a debt does not stop its author's log. One that spends a
             // live reserve cannot be a debt, and its author can sign it again.
             Check::Held
@@ -44,6 +44,15 @@ impl Work<'_> {
             Check::Good if self.refund_from_balance(id) => self.mark_refunded(id),
             Check::Good => self.wait(id),
         }
+    }
+
+    /// Like [`Self::check_refund`], but first counts the refunds that a restored bank has settled
+    /// while it lacked the original.
+    pub(super) fn recount_and_check_refund(&mut self, id: &Hash) -> Check {
+        if let Some(original) = self.original_of(id) {
+            self.mark_earlier_refunds(original);
+        }
+        self.check_refund(id)
     }
 
     /// Validates a decrypted refund. Any other entry passes.

@@ -124,7 +124,7 @@ impl Work<'_> {
     /// Pays a late entry from its payer's account. What is left of the reserve is for timely ones.
     fn pay_late(&mut self, id: Hash) {
         let is_held = self.entry(&id).is_some_and(|entry| self.hold_reason(entry).is_some());
-        match (self.waiver(&id), self.check_refund(&id)) {
+        match (self.waiver(&id), self.recount_and_check_refund(&id)) {
             (Some(rejected), _) => self.decide_as(id, rejected),
             (None, Check::Reject) => self.decide_as(id, Outcome::RejectedRefund),
             (None, Check::Wait) if !is_held => self.wait(id),

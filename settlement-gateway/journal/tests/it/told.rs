@@ -250,6 +250,26 @@ fn refund_resettled_before_its_original_counts_against_it() {
     }
 }
 
+/// Only the shop's checkpoint is recovered, so the payment settles as a new one.
+#[test]
+fn refund_resettled_before_its_original_limits_later_refunds() {
+    for now in [START, CLAIM_UNTIL] {
+        let mut world = World::new();
+        let ((shop, mut shop_log), (friend, mut log)) = (world.payer(1, 100), world.payer(2, 100));
+        let mut restored = Restored::of(&world);
+        let original = log.pay(&friend, &shop, 30);
+        let [first, excess, rest] =
+            [10, 21, 20].map(|sum| shop_log.refund(&shop, &friend, original.id, sum, true));
+        assert!(world.submit(&[&original.item, &first.item]).iter().all(settled));
+        restored.meet(&world, &shop);
+        for (now, made) in [(START, &first), (START, &original), (now, &excess), (now, &rest)] {
+            restored.submit(now, &[&made.item]);
+        }
+        let outcomes = [&excess, &rest].map(|it| restored.outcome(it));
+        assert_eq!(outcomes, [Outcome::RejectedRefund, Outcome::Settled].map(Some), "{now}");
+    }
+}
+
 /// The shop refuses the payment before its refund is resubmitted. It signed both and pays both, and
 /// the audit passes.
 #[test]
