@@ -6,10 +6,13 @@ use crate::desk::newcomers::join;
 use crate::gateway::{
     DAY, Setup, advance, at_a_bank, audited, balance, device, init, replica, until,
 };
+use hundi_gateway_runtime::config::rails::Rails;
 use hundi_ledger::id::Serial;
 use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_people::Person;
 use serde_json::{Value, json};
+use std::net::TcpListener;
+use tempfile::NamedTempFile;
 
 const FUNDS: u64 = 1_000_000;
 const LIMIT: u64 = 10_000;
@@ -461,23 +464,74 @@ fn no_mix_of_online_and_offline_payments_exceeds_the_caps() {
     }
 }
 
+/// Makes Ravi a minor with 600 on his phone, in two grants. Returns the phone and the first serial.
+fn fund_minor(family: &mut Family) -> (Person, u16) {
+    family.link("minors", &caps(1_000, 1_000, 600));
+    let phone = device(&family.bank, RAVI);
+    assert_eq!(family.set_limit(&phone).0, 200);
+    until(&family.login(ASHA), &family.path, |it| {
+        it["offline"]["reserved_minor"] == 600 && it["left_today_minor"] == 400
+    });
+    let grants = family.grants(&phone);
+    let open = grants["grants"].as_array().unwrap().iter().find(|it| it["limit_minor"] != 0);
+    (phone, number(&open.unwrap()["serial"]).try_into().unwrap())
+}
+
+fn recall(phone: &mut Person, serial: u16, minor: u64) -> String {
+    let own = hundi_people::Payee::from(&*phone);
+    data_encoding::HEXLOWER.encode(&phone.pay_under(serial, own, minor).item)
+}
+
 #[test]
 fn returning_unspent_offline_funds_frees_minors_daily_cap() {
     run(|mut family| {
-        family.link("minors", &caps(1_000, 1_000, 600));
-        let mut phone = device(&family.bank, RAVI);
-        assert_eq!(family.set_limit(&phone).0, 200);
-        let (asha, ravi) = (family.login(ASHA), family.login(RAVI));
-        let mandate = until(&asha, &family.path, |it| it["offline"]["reserved_minor"] == 600);
-        assert_eq!([&mandate["left_today_minor"], &mandate["balance_minor"]], [400, FUNDS]);
-        let grants = family.grants(&phone);
-        let open = grants["grants"].as_array().unwrap().iter().find(|it| it["limit_minor"] != 0);
-        let (serial, own) = (number(&open.unwrap()["serial"]), hundi_people::Payee::from(&phone));
-        let recall = phone.pay_under(serial.try_into().unwrap(), own, 50).item;
-        let entries = [data_encoding::HEXLOWER.encode(&recall)];
-        let order = json!({ "to": family.accounts[2], "amount_minor": 450, "entries": entries });
-        assert_eq!(ravi.move_by("first", "/v1/payments", &order).0, 200);
-        assert_eq!(family.wait_for_spent(450)["balance_minor"], FUNDS - 450);
-        assert!(!family.pay_online(&ravi, "second", 551));
+        let ((mut phone, serial), ravi) = (fund_minor(&mut family), family.login(RAVI));
+        assert!(family.pay_online(&ravi, "all that is left", 400));
+        for round in 0..20 {
+            let entries = [recall(&mut phone, serial, 10)];
+            let order = json!({ "to": family.accounts[2], "amount_minor": 10, "entries": entries });
+            let (status, paid) = std::thread::scope(|scope| {
+                let paying =
+                    scope.spawn(|| ravi.move_by(&round.to_string(), "/v1/payments", &order));
+                // Each of these tries a top-up, which competes for the cap.
+                while !paying.is_finished() {
+                    family.set_limit(&phone);
+                }
+                paying.join().unwrap()
+            });
+            assert_eq!(status, 200, "{round}: {paid}");
+        }
+        assert_eq!(family.wait_for_spent(600)["balance_minor"], FUNDS - 600);
+        assert!(!family.pay_online(&ravi, "beyond the cap", 1));
+    });
+}
+
+#[test]
+fn top_up_does_not_take_back_funds_that_a_minor_returns_for_a_payment() {
+    // A plugin that never answers delays the payment after the funds have returned.
+    let (silent, file) = (TcpListener::bind("127.0.0.1:0").unwrap(), NamedTempFile::new().unwrap());
+    let plugin = format!(
+        "[[plugins]]\nname = 'slow'\nurl = 'http://{}'\non_failure = 'allow'\ninternal = true\ntimeout_ms = 1000",
+        silent.local_addr().unwrap()
+    );
+    std::fs::write(&file, plugin).unwrap();
+    Setup { rails: Rails::read(file.path()).unwrap(), ..Setup::default() }.run(|bank, public| {
+        let mut family = Family::new(bank, &public);
+        let (mut phone, serial) = fund_minor(&mut family);
+        let (own, shop) = (&family.accounts[1], &family.accounts[2]);
+        bank.ok(
+            "/v1/operations",
+            &json!({ "kind": "withdraw", "account": own, "amount_minor": FUNDS - 600 }),
+        );
+        // The entry under the second grant makes a third due.
+        let entries = [recall(&mut phone, serial, 300), recall(&mut phone, serial + 1, 50)];
+        let order = json!({ "to": shop, "amount_minor": 350, "entries": entries });
+        let (status, paid) = family.login(RAVI).move_by("all online", "/v1/payments", &order);
+        assert_eq!(status, 200, "{paid}");
+        bank.ok(&format!("/v1/accounts/{own}/fund"), &json!({ "amount_minor": 1_000 }));
+        family.set_limit(&phone);
+        until(&family.login(ASHA), &family.path, |it| {
+            number(&it["offline"]["reserved_minor"]) > 250
+        });
     });
 }

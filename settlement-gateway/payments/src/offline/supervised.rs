@@ -152,14 +152,16 @@ async fn renew(
     let (now, spent) = (app.clock.now(), enforce::spent_today(app, mandate).await?);
     let left_today = mandate.policy.day_max_minor.map_or(u64::MAX, |cap| cap.saturating_sub(spent));
     let top_up = limit(app, mandate, &funds).await?.min(left_today).saturating_sub(funds.unspent());
-    if top_up == 0 {
+    // Asked after the snapshot, which may already lack the funds that a payment has returned.
+    let id = mandate.id;
+    if top_up == 0 || app.with_db(move |db| mandate_spending::is_recalling(db, &id, now)).await? {
         return Ok(());
     }
     let total =
         amount(unspent(author, now.saturating_add(EXPIRY_MARGIN_SECONDS)).saturating_add(top_up))?;
     // Reserve the top-up against the daily spending cap, so that concurrent online payments cannot
     // use the same allowance.
-    let (id, attempt) = (mandate.id, random()?);
+    let attempt = random()?;
     let debit = Debit { reference: attempt, minor: top_up, at: now };
     if enforce::reserve_debit(app, mandate, &funds, (attempt, debit)).await?.is_err() {
         return Ok(());

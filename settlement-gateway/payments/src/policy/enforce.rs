@@ -29,6 +29,8 @@ use std::ops::Range;
 pub(crate) struct Permit {
     attempt: [u8; 16],
     at_micros: u64,
+    /// The mandates that may have a reservation.
+    mandates: Vec<MandateId>,
     spends: Vec<(Mandate, Spend)>,
 }
 
@@ -57,14 +59,16 @@ pub(crate) async fn admit(
         )
         .with_code(ErrorCode::PayeeChanged));
     }
-    if !paid.recalled.is_empty() {
-        // First return the unspent offline funds to the account, so that they no longer count
-        // towards the daily spending cap.
-        app.bank.handle(vec![Input::Submit { items: paid.recalled.clone() }]).await?;
-    }
     projection::catch_up(app).await?;
-    let mut permit =
-        Permit { attempt: random()?, at_micros: app.clock.micros(), spends: Vec::new() };
+    let mut permit = Permit {
+        attempt: random()?,
+        at_micros: app.clock.micros(),
+        mandates: ids.clone(),
+        spends: Vec::new(),
+    };
+    if !paid.recalled.is_empty() {
+        permit.recall(app, paid).await?;
+    }
     for id in ids {
         let Some(mandate) = load(app, id).await? else { continue };
         let approval = limits.approved.filter(|_| id == primary).map(|it| ApprovalId(it.reference));
@@ -85,6 +89,20 @@ pub(crate) async fn admit(
 }
 
 impl Permit {
+    /// Returns the payment's offline funds to the account, so that they no longer count towards the
+    /// daily cap. Until [`Permit::finish`], no top-up takes them back.
+    async fn recall(&self, app: &Service, paid: &Transfer) -> Result<(), Problem> {
+        let nothing = Debit { reference: paid.id.0, minor: 0, at: self.at_micros / 1_000_000 };
+        for id in &self.mandates {
+            let Some(mandate) = load(app, *id).await? else { continue };
+            // This is refused only beyond the daily cap, where nothing is topped up anyway.
+            _ = reserve_debit(app, &mandate, &OfflineFunds::default(), (self.attempt, nothing))
+                .await?;
+        }
+        app.bank.handle(vec![Input::Submit { items: paid.recalled.clone() }]).await?;
+        Ok(())
+    }
+
     async fn reserve(
         &self,
         app: &Service,
@@ -135,13 +153,12 @@ impl Permit {
     /// was posted. Do not call this if the outcome is unknown: the amount must then stay reserved.
     pub(crate) async fn finish(self, app: &Service, is_posted: bool) -> Result<(), Problem> {
         let attempt = self.attempt;
-        for (mandate, spend) in self.spends {
+        for id in self.mandates {
             projection::catch_up(app).await?;
-            let id = mandate.id;
             app.with_db(move |db| mandate_spending::release(db, &id, attempt)).await?;
-            if is_posted {
-                changes::announce(app, &mandate, &Change::Paid(spend)).await?;
-            }
+        }
+        for (mandate, spend) in self.spends.into_iter().filter(|_| is_posted) {
+            changes::announce(app, &mandate, &Change::Paid(spend)).await?;
         }
         Ok(())
     }

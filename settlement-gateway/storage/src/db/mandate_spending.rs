@@ -18,6 +18,8 @@ use std::ops::Range;
 /// Payments posted under a spending mandate, indexed by mandate and UTC day.
 const POSTED: Collection<Debit> = Collection::of("mandate payment");
 const RESERVED: Collection<Reservations> = Collection::of("mandate reservations");
+/// How long a payment that a crash has interrupted delays top-ups.
+const RECALL_SECONDS_MAX: u64 = 60;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Debit {
@@ -126,6 +128,13 @@ pub fn reserve(
             return Ok(Ok(()));
         }
     }
+}
+
+/// Whether a payment has made a reservation of nothing, as it does before it
+/// returns offline funds, which no top-up may then take back.
+pub fn is_recalling(db: &dyn Database, mandate: &MandateId, now: u64) -> Result<bool, StoreError> {
+    let attempts = RESERVED.get(db, &mandate.0)?.unwrap_or_default().attempts;
+    Ok(attempts.iter().any(|(_, it)| it.minor == 0 && it.at.abs_diff(now) < RECALL_SECONDS_MAX))
 }
 
 /// Releases a payment attempt's reservation, once the payment is rejected or recorded as posted.
