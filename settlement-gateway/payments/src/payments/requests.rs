@@ -1,5 +1,7 @@
 //! Payment requests: a payee asks for money, and the payer accepts, declines or lets the request
 //! expire.
+//!
+//! The journal decides between a payment, a decline and a withdrawal: each uses up the request's ID.
 
 use super::aliases::single_use;
 use super::detail::{self, PaymentDetail};
@@ -16,8 +18,8 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::idempotency::{IdempotencyScope, keyed};
 use hundi_gateway_service::input::{Body, OptionalBody};
 use hundi_gateway_service::paging::cut_or_not_found;
-use hundi_gateway_service::posting::transfer::{ScreeningOptions, Target, Transfer};
-use hundi_gateway_service::posting::{kill_switches, lookup};
+use hundi_gateway_service::posting::transfer::{ScreeningOptions, Target, Transfer, posting_error};
+use hundi_gateway_service::posting::{kill_switches, lookup, references};
 use hundi_gateway_service::{Service, parse};
 use hundi_gateway_storage::db::Database;
 use hundi_gateway_storage::db::deadlines::{self, Deadline, Subject};
@@ -25,6 +27,7 @@ use hundi_gateway_storage::db::feed::Notice;
 use hundi_gateway_storage::db::payments::{self, Request as StoredRequest};
 use hundi_gateway_storage::journal::AccountRow;
 use hundi_gateway_types::base::error_code::ErrorCode;
+use hundi_gateway_types::base::id::OperationId;
 use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_gateway_types::dto::integrations::ApiScope::{PayOut, Read, TakePayments};
 use hundi_gateway_types::dto::kill_switches::PaymentFeature;
@@ -35,7 +38,6 @@ use hundi_node_runtime::api::openapi::describe_operation;
 use hundi_node_runtime::api::pagination::Pagination;
 use hundi_service::money::parse_currency;
 use std::cmp::Reverse;
-use tokio::sync::{Mutex, MutexGuard};
 
 pub fn commands() -> Vec<Command> {
     vec![
@@ -256,15 +258,7 @@ async fn render_for_side(
 ) -> Result<Request, Problem> {
     let other = if incoming { request.payee } else { request.payer };
     let name = find_open_account(app, other).await?.map(|row| row.name).unwrap_or_default();
-    let state = match &*request.state {
-        "paid" => MoneyRequestState::Paid,
-        // After a restore, the database may lack a payment that the journal has.
-        "open" if lookup::find_posted(app, request.id).await?.is_some() => MoneyRequestState::Paid,
-        "declined" => MoneyRequestState::Declined,
-        "withdrawn" => MoneyRequestState::Withdrawn,
-        _ if request.expires <= app.clock.now() => MoneyRequestState::Expired,
-        _ => MoneyRequestState::Open,
-    };
+    let state = current_state(app, &request).await?;
     // Only the payer of an open request needs to know whether the payee is a verified merchant.
     let is_shop = incoming && state == MoneyRequestState::Open && is_shop(app, other).await?;
     Ok(Request {
@@ -285,6 +279,25 @@ async fn render_for_side(
     })
 }
 
+/// Asks the journal about an open request, because the database learns of its end only afterwards.
+async fn current_state(
+    app: &Service,
+    request: &StoredRequest,
+) -> Result<MoneyRequestState, Problem> {
+    let is_open = request.state == "open";
+    if request.state == "paid" || is_open && lookup::find_posted(app, request.id).await?.is_some() {
+        return Ok(MoneyRequestState::Paid);
+    }
+    let mark =
+        if is_open { references::claimed_by(app, OperationId(request.id)).await? } else { None };
+    let has_happened = |it: &Ending| it.word == request.state || Some(it.mark) == mark;
+    Ok(match [DECLINED, WITHDRAWN].into_iter().find(has_happened) {
+        Some(ending) => ending.state,
+        None if request.expires <= app.clock.now() => MoneyRequestState::Expired,
+        None => MoneyRequestState::Open,
+    })
+}
+
 /// Loads a payment request and its state. `side` picks the payer's or the payee's account, which
 /// the customer must own.
 async fn load_own_request(
@@ -299,7 +312,7 @@ async fn load_own_request(
     // account was closed in between.
     let found = found.filter(|existing| owns_account(me, &side(existing).to_string()));
     let found = found.ok_or_else(no_request)?;
-    let state = render(app, me, found.clone()).await?.state;
+    let state = current_state(app, &found).await?;
     Ok((found, state))
 }
 
@@ -319,15 +332,19 @@ fn parse_share_id(id: &str) -> Result<Option<(EscrowId, usize)>, Problem> {
     Ok(EscrowId::of_share(&parse::<PaymentId>(id, "request")?.0))
 }
 
-/// One lock for each group of request IDs.
-#[derive(Default)]
-struct RequestLocks([Mutex<()>; 32]);
-
-/// Keeps this gateway from ending a request while it pays it.
-async fn lock_request<'a>(app: &'a Service, id: &str) -> Result<MutexGuard<'a, ()>, Problem> {
-    let (locks, id) = (&app.domain::<RequestLocks>().0, parse::<PaymentId>(id, "request")?);
-    Ok(locks[usize::from(id.0[15]) % locks.len()].lock().await)
+/// A way for a request to end unpaid.
+struct Ending {
+    state: MoneyRequestState,
+    /// The state in the database, and the notification's name.
+    word: &'static str,
+    /// What claims the request's ID in the journal.
+    mark: [u8; 16],
 }
+
+const DECLINED: Ending =
+    Ending { state: MoneyRequestState::Declined, word: "declined", mark: *b"request declined" };
+const WITHDRAWN: Ending =
+    Ending { state: MoneyRequestState::Withdrawn, word: "withdrawn", mark: *b"request withdraw" };
 
 /// Pays a payment request. Accepting it again returns the same payment.
 async fn accept(call: Call, body: Accept) -> Result<PaymentDetail, Problem> {
@@ -342,7 +359,6 @@ async fn pay_once(
     if let Some(share) = parse_share_id(&id)? {
         return split_bills::accept(&app, &me, share, &body).await;
     }
-    let _turn = lock_request(&app, &id).await?;
     let (request, state) = match load_own_request(&app, &me, &id, |request| request.payer).await {
         // Restoring a database backup loses recent payment requests. If this one was already paid,
         // the journal has a payment with the same ID: return that.
@@ -387,37 +403,46 @@ async fn pay(
         recalled: decode_entries(&body.entries)?,
         terms: ScreeningOptions::from_location(body.place)?,
     };
-    transfer(app, me, &paid).await
+    match transfer(app, me, &paid).await {
+        Err(refused) if !refused.is_server_error() => match current_state(app, request).await? {
+            MoneyRequestState::Open | MoneyRequestState::Paid => Err(refused),
+            ended => Err(request_state_error(ended)),
+        },
+        paid => paid,
+    }
 }
 
 async fn decline(Call { app, by: me, at: id, .. }: Call) -> Result<Request, Problem> {
     if let Some(share) = parse_share_id(&id)? {
         return split_bills::decline(&app, &me, share).await;
     }
-    let _turn = lock_request(&app, &id).await?;
     let (request, state) = load_own_request(&app, &me, &id, |request| request.payer).await?;
-    close_request(&app, &me, request, state, "declined").await
+    close_request(&app, &me, request, state, DECLINED).await
 }
 
 async fn withdraw(Call { app, by: me, at: id, .. }: Call) -> Result<Request, Problem> {
-    let _turn = lock_request(&app, &id).await?;
     let (request, state) = load_own_request(&app, &me, &id, |request| request.payee).await?;
-    close_request(&app, &me, request, state, "withdrawn").await
+    close_request(&app, &me, request, state, WITHDRAWN).await
 }
 
 async fn close_request(
     app: &Service,
     me: &Customer,
     request: StoredRequest,
-    state: MoneyRequestState,
-    word: &'static str,
+    mut state: MoneyRequestState,
+    ending: Ending,
 ) -> Result<Request, Problem> {
-    if state != MoneyRequestState::Open && request.state != word {
+    if state == MoneyRequestState::Open {
+        let currency = parse_currency(&request.currency).map_err(Problem::conflict)?;
+        let claimed = references::claim(app, OperationId(request.id), ending.mark).await;
+        claimed.map_err(|error| posting_error(error, currency))?;
+        state = current_state(app, &request).await?;
+    }
+    if state != ending.state {
         return Err(request_state_error(state));
     }
-    store_state(app, &request, word).await?;
-    let state = word.to_owned();
-    render(app, me, StoredRequest { state, ..request }).await
+    store_state(app, &request, ending.word).await?;
+    render(app, me, StoredRequest { state: ending.word.to_owned(), ..request }).await
 }
 
 async fn store_state(

@@ -3,7 +3,7 @@
 //! A single-use code or alias gives its payment its reference. Before journal format 14, references
 //! also depended on the request's body, or on the accounts of its API key.
 
-use super::{holds, lookup};
+use super::{holds, lookup, versioned};
 use crate::Service;
 use crate::current_customer::Customer;
 use crate::error::Problem;
@@ -11,13 +11,16 @@ use crate::idempotency::IdempotencyScope;
 use crate::idempotency::replay::KeyedRequest;
 use crate::safety::projection;
 use crate::safety::recovery_records::Fact;
+use hundi_gateway_runtime::bank::handle::AskBankError;
 use hundi_gateway_storage::db::aliases::PAYMENT_KEYS;
 use hundi_gateway_storage::db::{change_requests, external, orders, payments};
 use hundi_gateway_types::base::house::savings_reference;
 use hundi_gateway_types::base::id::OperationId;
 use hundi_journal::account::CustomerId;
+use hundi_journal::bank::Bank;
 use hundi_journal::event::Change;
 use hundi_journal::hold::EscrowId;
+use hundi_journal::input::Input;
 
 /// The ID of the journal record by which a single-use code or alias uses up a payment's key.
 pub(crate) fn claim_id(key: [u8; 16]) -> [u8; 16] {
@@ -25,7 +28,16 @@ pub(crate) fn claim_id(key: [u8; 16]) -> [u8; 16] {
     std::array::from_fn(|at| hash[at])
 }
 
-/// Returns the reference of the single-use code's or alias's payment that was made with `key`.
+/// Uses up a payment's `key`, unless it is paid or claimed already. No gateway can pay it afterwards.
+pub async fn claim(app: &Service, key: OperationId, by: [u8; 16]) -> Result<(), AskBankError> {
+    let is_unpaid = move |bank: &Bank| bank.past().operation(&bank.network().id(), key.0).is_none();
+    let id = claim_id(key.0);
+    let note = Input::Note(Fact::Claimed { by }.encode(id, app.clock.micros()));
+    versioned::is_committed(app.bank.handle_if(id, is_unpaid, vec![note]).await).map(drop)
+}
+
+/// Returns what has used up `key`: the reference of a single-use code's or alias's payment, or the
+/// mark of a [`claim`].
 pub async fn claimed_by(app: &Service, key: OperationId) -> Result<Option<[u8; 16]>, Problem> {
     let found = app.bank.ask(move |bank| bank.past().record(&bank.network().id(), claim_id(key.0)));
     let Some(Change::Noted { fact }) = found.await?.map(|it| it.change) else {

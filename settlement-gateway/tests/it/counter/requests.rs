@@ -1,9 +1,10 @@
-//! Payment requests that the payer declines or leaves to expire.
+//! Payment requests that are declined, withdrawn or left to expire.
 
 use super::customer;
 use crate::client::Api;
-use crate::gateway::{Setup, audited, balance};
+use crate::gateway::{Setup, audited, balance, init, replica};
 use serde_json::{Value, json};
+use std::thread;
 
 const ACCEPT: &str = "/v1/requests/{id}/accept";
 const DECLINE: &str = "/v1/requests/{id}/decline";
@@ -75,4 +76,50 @@ fn expired_payment_request_cannot_be_paid() {
         assert_eq!(balance(bank, &to), 700);
         audited(bank);
     });
+}
+
+/// In the suite `postgres-api`, the two calls go to different gateways.
+#[tokio::test(flavor = "multi_thread")]
+async fn request_is_either_paid_or_ended_when_both_race() {
+    let dir = tempfile::tempdir().unwrap();
+    let home = init(&dir.path().join("bank"));
+    let replica = replica(&home).await;
+    let (first, people) = Setup::default().start(&home).await;
+    let second = match replica {
+        None => None,
+        Some(replica) => Some(Setup::default().start(&replica).await),
+    };
+    let other = second.as_ref().map_or(&people, |(_, it)| it).clone();
+    let test = first.with(move |bank| {
+        let (asha, from) = customer(bank, &people, "Asha", "+91 98765 43210", 1_000);
+        let (ravi, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
+        let pay = (&asha, ACCEPT, "paid");
+        let (decline, withdraw) = ((&asha, DECLINE, "declined"), (&ravi, WITHDRAW, "withdrawn"));
+        let mut paid = 0;
+        for (round, calls) in
+            [[pay, withdraw], [pay, decline], [decline, withdraw]].repeat(5).iter().enumerate()
+        {
+            let ask = json!({ "from": from, "amount_minor": 1 });
+            let (_, request) = ravi.move_by(&round.to_string(), "/v1/requests", &ask);
+            let answers = thread::scope(|scope| {
+                let rival = scope.spawn(|| answer(&calls[1].0.at(&other), &request, calls[1].1));
+                [answer(calls[0].0, &request, calls[0].1), rival.join().unwrap()]
+            });
+            let winner = usize::from(answers[0].0 != 200);
+            let ((status, refusal), state) = (&answers[1 - winner], calls[winner].2);
+            assert_eq!((answers[winner].0, *status), (200, 409), "{answers:?}");
+            assert_eq!(refusal["code"], "request-over", "{refusal}");
+            assert!(refusal["detail"].to_string().contains(state), "{refusal}");
+            let path = format!("/v1/requests/{}", request["id"].as_str().unwrap());
+            assert_eq!(ravi.read(&path)["status"], state);
+            paid += u64::from(state == "paid");
+            assert_eq!(balance(bank, &to), paid);
+        }
+        audited(bank);
+    });
+    test.await;
+    first.stop().await;
+    if let Some((second, _)) = second {
+        second.stop().await;
+    }
 }

@@ -1,5 +1,5 @@
 //! Requests for money (docs/reference/customer-api.md). They hold no funds, and exist only in the
-//! customer database until they are paid.
+//! customer database until they are paid or ended.
 
 use super::action::{Action, Draw, Feature, Retry, operation};
 use super::http::{Request, text};
@@ -29,9 +29,6 @@ pub(super) struct MoneyRequest {
     is_paid: bool,
     ended_by: Option<Customer>,
     is_lost: bool,
-    /// Whether the bank acknowledged conflicting concurrent responses to this money request, such
-    /// as accept and decline.
-    is_contested: bool,
 }
 
 impl MoneyRequest {
@@ -41,13 +38,10 @@ impl MoneyRequest {
 }
 
 /// Updates the model after the customer database is restored from a backup. Newer requests are
-/// lost, but paid ones stay paid.
+/// lost, but paid or ended ones stay so.
 pub(super) fn restore(model: &mut Model, backup: &Model) {
-    for (at, request) in model.requests.iter_mut().enumerate() {
-        match backup.requests.get(at) {
-            Some(saved) => request.ended_by = saved.ended_by,
-            None => request.is_lost = true,
-        }
+    for request in model.requests.iter_mut().skip(backup.requests.len()) {
+        request.is_lost = true;
     }
 }
 
@@ -68,7 +62,6 @@ fn ask(_: &Model, draw: &mut Draw) -> Option<Action> {
                     is_paid: false,
                     ended_by: None,
                     is_lost: false,
-                    is_contested: false,
                 });
                 "open"
             }))
@@ -105,22 +98,6 @@ fn end(model: &Model, draw: &mut Draw) -> Option<Action> {
         let asked = &model.requests[at];
         if asked.is_lost {
             return response.refused(&["no-request"]);
-        }
-        // Known limitation (docs/reference/customer-api.md): concurrent accept, decline and
-        // withdraw calls may all succeed. If one of them paid, the payment remains valid.
-        if model.is_racing
-            && response.status == 200
-            && (asked.is_paid || asked.ended_by.is_some_and(|it| it != by))
-        {
-            model.requests[at].is_contested = true;
-            return Ok("overtaken");
-        }
-        if asked.is_contested
-            && !asked.is_paid
-            && !asked.is_open(model)
-            && matches!(response.status, 200 | 409)
-        {
-            return Ok("overtaken");
         }
         if !asked.is_open(model) && asked.ended_by != Some(by) {
             return response.refused(&["request-over"]);
