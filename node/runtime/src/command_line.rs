@@ -15,10 +15,12 @@ use std::any::TypeId;
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::fmt::Display;
-use std::io::{ErrorKind, Write};
+use std::io::{ErrorKind, IsTerminal, Write};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use textwrap::core::display_width;
+use textwrap::{Options, WordSplitter, fill};
 
 /// The version and build, as `--version` prints them.
 pub const VERSION: &str = hundi_service::version::FULL;
@@ -62,22 +64,13 @@ const COLUMNS: usize = 80;
 /// Word-wraps `text` to 80 columns, indented after `label`. Long words, such as paths, are not
 /// split.
 pub fn paragraph(label: &str, text: &str) -> String {
-    let (mut shown, mut column) = (label.to_owned(), label.chars().count());
-    let margin = column;
-    for word in text.split_whitespace() {
-        let length = word.chars().count();
-        if column > margin && column + 1 + length > COLUMNS {
-            shown += "\n";
-            shown.extend(std::iter::repeat_n(' ', margin));
-            column = margin;
-        } else if column > margin {
-            shown += " ";
-            column += 1;
-        }
-        shown += word;
-        column += length;
-    }
-    shown + "\n"
+    let (text, margin) =
+        (Vec::from_iter(text.split_whitespace()), " ".repeat(display_width(label)));
+    fill(&text.join(" "), wrapping().initial_indent(label).subsequent_indent(&margin)) + "\n"
+}
+
+fn wrapping() -> Options<'static> {
+    Options::new(COLUMNS).break_words(false).word_splitter(WordSplitter::NoHyphenation)
 }
 
 /// Formats the `status` command's line about the running program's version and build, with a hint
@@ -249,7 +242,9 @@ pub fn finish(program: &str, json: bool, outcome: Result<Report, Failure>) -> Ex
         }
         Err(failure) => {
             let detail = format!("{:#}", failure.error);
-            tell(format_args!("{program}: {detail}"));
+            let text = format!("{program}: {detail}");
+            // Scripts and logs expect whole lines.
+            tell(if std::io::stderr().is_terminal() { fill(&text, wrapping()) } else { text });
             (failure.exit, json!({ "error": detail, "exit": failure.exit }))
         }
     };

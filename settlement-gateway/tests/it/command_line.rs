@@ -428,3 +428,17 @@ fn journal_opens_under_low_file_descriptor_limit() {
     let audited = Command::new("sh").arg("-c").arg(audit).arg(&dir).output().unwrap();
     assert_eq!(audited.status.code(), Some(0), "{}", text(&audited.stderr));
 }
+
+#[test]
+fn errors_are_wrapped_only_on_a_terminal() {
+    let dir = tempfile::tempdir().unwrap();
+    let args = ["restore", dir.path().to_str().unwrap()];
+    let piped = text(&gateway(dir.path(), &args).stderr);
+    assert!(piped.len() > 80 && piped.lines().count() == 1, "{piped}");
+    let line = format!("'{}' --dir . restore .", env!("CARGO_BIN_EXE_hundi-gateway"));
+    let mut terminal = Command::new("script");
+    let shown = terminal.args(["-qc", &line, "/dev/null"]).current_dir(&dir).output().unwrap();
+    let shown = text(&shown.stdout);
+    assert!(shown.lines().all(|it| it.len() <= 80), "{shown}");
+    assert!(shown.split_whitespace().eq(piped.split_whitespace()), "{shown}");
+}
