@@ -151,7 +151,7 @@ if [ -z "$DPKG_ROOT" ]; then
     if [ -d /run/systemd/system ]; then
         systemctl daemon-reload
         # A running gateway keeps running if the new one would refuse its settings.
-        if systemctl -q is-active hundi-gateway.service && ! hundi-bank run --check >/dev/null; then
+        if systemctl -q is-active hundi-gateway.service && ! { hundi-bank run --check >/dev/null || [ $? = 3 ]; }; then
             echo "hundi-gateway: not restarted. Correct the above, then run: systemctl restart hundi-gateway" >&2
         else
             systemctl try-restart hundi-gateway.service

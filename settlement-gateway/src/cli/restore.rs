@@ -40,6 +40,10 @@ pub(crate) struct RestoreArgs {
     /// The bank's number, if several banks of the network share the address.
     #[arg(long, value_name = "N", requires = "identity")]
     bank: Option<u16>,
+    /// Restore this series of the off-site copy, such as the one before a rebuild. A dry run lists
+    /// them [default: the newest].
+    #[arg(long, value_name = "NAME", requires = "identity")]
+    series: Option<String>,
     /// Audit what would be restored, and change nothing. The gateway can keep running.
     #[arg(long)]
     dry_run: bool,
@@ -109,7 +113,14 @@ pub(super) fn execute(dir: &Path, args: RestoreArgs) -> Result<Report, Failure> 
     );
     let mut add = |label, text: &str| shown += &paragraph(label, text);
     let until = show_moment(fetched.map_or(0, |it| it.until).max(restored.last_event_at));
-    fetched.inspect(|_| add("copied until ", &until));
+    let other_series = fetched.map_or(&[][..], |it| &it.other_series);
+    if let Some(fetched) = fetched {
+        add("series       ", &fetched.series);
+        add("copied until ", &until);
+    }
+    for (name, until) in other_series {
+        add("other series ", &format!("up to {}: --series {name}", show_moment(*until)));
+    }
     fetched.iter().flat_map(|it| &it.damage).for_each(|it| add("DAMAGED      ", it));
     add("audit        ", if restored.findings.is_empty() { "passed" } else { "FAILED" });
     restored.findings.iter().for_each(|finding| add("FOUND        ", finding));
@@ -153,9 +164,12 @@ pub(super) fn execute(dir: &Path, args: RestoreArgs) -> Result<Report, Failure> 
     if run == Run::Dry {
         add("DRY RUN      ", "nothing was changed");
     }
+    let other_series = other_series.iter().map(|it| json!({ "name": it.0, "copied_until": it.1 }));
     let json = json!({
         "complete": works && restored.is_confirmed,
         "lost": restored.loss_code,
+        "series": fetched.map(|it| &it.series),
+        "other_series": Vec::from_iter(other_series),
         "copied_until": fetched.map(|it| it.until),
         "increments": fetched.map(|it| it.increments),
         "damaged": fetched.map_or(&[][..], |it| &it.damage),

@@ -1,5 +1,6 @@
 //! Server command: `run` loads the settings and runs the gateway until it receives a signal.
 
+use super::setup::production::probe_offsite;
 use anyhow::{Context, anyhow};
 use clap::Args;
 use hundi_gateway::app::{self, BuildError, RunError};
@@ -69,7 +70,7 @@ pub(crate) struct RunArgs {
     /// Export traces to this OTLP/HTTP collector (http://IP:PORT).
     #[arg(long, value_name = "URL")]
     traces: Option<String>,
-    /// Check the settings and the files that they name, and exit. A gateway may be running.
+    /// Check the settings, their files and the off-site address, and exit. A gateway may be running.
     #[arg(long)]
     check: bool,
     /// Run this far ahead of the system clock, and allow `advance-clock`, as a bank of
@@ -161,10 +162,7 @@ pub(super) fn run(home: Home, args: RunArgs) -> Result<Report, Failure> {
     let (settings, unknown) = sources.load_settings(&home, typed)?;
     settings.check_listeners().map_err(Failure::usage)?;
     if check {
-        return match &*app::preflight(&home, &settings) {
-            [] => Ok(Report::new("the settings are valid\n", json!({ "valid": true }))),
-            problems => Err(Failure::usage(anyhow!(problems.join("\n")))),
-        };
+        return check_settings(&home, &settings);
     }
     let clock = choose_clock(&settings, test_clock)?;
     let traces = Traces::start(&settings, &home).map_err(Failure::usage)?;
@@ -190,6 +188,19 @@ pub(super) fn run(home: Home, args: RunArgs) -> Result<Report, Failure> {
         traces.finish();
     }
     report
+}
+
+/// An unusable off-site address has its own exit status, because a gateway would start without it.
+fn check_settings(home: &Home, settings: &Settings) -> Result<Report, Failure> {
+    let problems = app::preflight(home, settings);
+    if !problems.is_empty() {
+        return Err(Failure::usage(anyhow!(problems.join("\n"))));
+    }
+    if let Some(address) = &super::doctor::deployment(home, settings).backups.offsite {
+        settings.install_proxy();
+        probe_offsite(home, address).map_err(Failure::lacks)?;
+    }
+    Ok(Report::new("the settings are valid\n", json!({ "valid": true })))
 }
 
 /// Returns the system clock, or an adjustable one that starts `ahead_s` seconds ahead of it.

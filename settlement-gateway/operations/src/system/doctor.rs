@@ -105,7 +105,7 @@ async fn examine(app: &Service) -> Result<DoctorReport, Problem> {
     let (deployment, now) = (Arc::clone(&app.deployment), app.clock.now());
     let (mut findings, is_stalled) =
         run_on_thread(move |_| checks::of_machine(&deployment, now)).await?;
-    findings.extend(offsite::finding(app).into_iter().chain(overdue_jobs(app)));
+    findings.extend(offsite::findings(app).chain(overdue_jobs(app)));
     if !is_stalled {
         findings.extend(unnamed_archives(app).await);
     }

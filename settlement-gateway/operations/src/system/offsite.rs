@@ -20,6 +20,7 @@ const INCREMENTS: &str = "offsite";
 const BASES: &str = "offsite_bases";
 /// How often the objects at the address are compared with what was uploaded.
 const CHECK_EVERY: Duration = Duration::from_secs(600);
+const NAMES_SHOWN_MAX: usize = 5;
 
 #[derive(Default)]
 struct Offsite {
@@ -37,6 +38,10 @@ fn until(app: &Service) -> MutexGuard<'_, Option<u64>> {
 /// Returns the Unix time up to which the copy has every change.
 pub(super) fn copied_until(app: &Service) -> Option<u64> {
     *until(app)
+}
+
+fn unsigned(app: &Service) -> Vec<String> {
+    app.domain::<Offsite>().shipper.get().map(|it| it.unsigned()).unwrap_or_default()
 }
 
 pub fn jobs(app: &Service) -> Vec<Job> {
@@ -83,7 +88,7 @@ async fn shipper(app: &Service) -> Result<Arc<Shipper>, Problem> {
 
 async fn ship(app: &Service) -> Result<Next, Problem> {
     let (shipper, now) = (shipper(app).await?, app.clock.now());
-    let is_stopped = app.monitor.snapshot().stopped;
+    let (is_stopped, were_unsigned) = (app.monitor.snapshot().stopped, unsigned(app));
     let shipped = run_on_thread(move |_| match shipper.series()? {
         // A stopped bank's books may be incomplete, and must not displace a good series.
         None if is_stopped => Ok(None),
@@ -92,7 +97,7 @@ async fn ship(app: &Service) -> Result<Next, Problem> {
     let Some(shipment) = shipped.await?.map_err(Problem::conflict)? else { return Ok(Next::Idle) };
     let at = if let Shipment::Until(at) = shipment { Some(at) } else { None };
     let before = std::mem::replace(&mut *until(app), at);
-    if before.is_some() != at.is_some() {
+    if before.is_some() != at.is_some() || were_unsigned != unsigned(app) {
         super::doctor::refresh(app);
     }
     match shipment {
@@ -158,8 +163,25 @@ pub(super) fn is_own(job: &JobStatus) -> bool {
     [INCREMENTS, BASES].contains(&&*job.name)
 }
 
+pub(super) fn findings(app: &Service) -> impl Iterator<Item = Finding> {
+    let names = unsigned(app);
+    let intrusion = (!names.is_empty()).then(|| {
+        let shown = names[..names.len().min(NAMES_SHOWN_MAX)].join(", ");
+        let problem = format!(
+            "the off-site copy has objects that this bank did not sign ({}): {shown}",
+            names.len()
+        );
+        Finding::new(
+            "offsite",
+            problem,
+            "find out who can write there, change the credentials, and delete these objects",
+        )
+    });
+    lag(app).into_iter().chain(intrusion)
+}
+
 /// Reports a copy that does not exist yet, or has not been kept current for five minutes.
-pub(super) fn finding(app: &Service) -> Option<Finding> {
+fn lag(app: &Service) -> Option<Finding> {
     let address = app.deployment.backups.offsite.as_ref()?;
     let jobs = Vec::from_iter(app.monitor.jobs.list().into_iter().filter(is_own));
     let error = |only_overdue: bool| {

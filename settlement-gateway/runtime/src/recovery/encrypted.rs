@@ -177,8 +177,18 @@ impl Readers {
     }
 
     /// Encrypts all of `plain` into `to`.
-    pub fn encrypt(&self, mut plain: impl Read, to: impl Write) -> io::Result<()> {
-        let all = self.0.iter().map(|it| &**it as &dyn age::Recipient);
+    pub fn encrypt(&self, plain: impl Read, to: impl Write) -> io::Result<()> {
+        self.encrypt_with(None, plain, to)
+    }
+
+    /// Like [`Readers::encrypt`], and adds the stanzas of `more` to the header.
+    pub(super) fn encrypt_with(
+        &self,
+        more: Option<&dyn age::Recipient>,
+        mut plain: impl Read,
+        to: impl Write,
+    ) -> io::Result<()> {
+        let all = self.0.iter().map(|it| &**it as &dyn age::Recipient).chain(more);
         let mut output = Encryptor::with_recipients(all).map_err(Error::other)?.wrap_output(to)?;
         io::copy(&mut plain, &mut output)?;
         output.finish()?.flush()

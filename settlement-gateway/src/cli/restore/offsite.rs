@@ -56,7 +56,8 @@ pub(super) fn download(dir: &Path, args: &RestoreArgs) -> Result<Option<Download
     let mut download = Download { folder, address, identities, fetched: Fetched::default() };
     let fetched = with_progress_notice("download", || {
         let store = Store::open(&download.address, dir)?;
-        fetch(&store, (&download.identities, &anchor, args.bank), &download.file())
+        let chosen = (args.bank, args.series.as_deref());
+        fetch(&store, (&download.identities, &anchor), chosen, &download.file())
     });
     let failed =
         |error| Failure::usage(anyhow!("cannot restore from {}: {error}", download.address));

@@ -111,13 +111,18 @@ pub(crate) fn parse_offsite(text: &str) -> Result<Address, &'static str> {
     }
 }
 
+/// Checks that the gateway could keep its off-site copy at `address`.
+pub(crate) fn probe_offsite(home: &Home, address: &Address) -> anyhow::Result<()> {
+    let probed = Store::open(address, home.dir()).and_then(|it| it.probe());
+    probed.map_err(|error| anyhow!("cannot use {address}: {error}"))
+}
+
 pub(crate) fn execute(dir: &Path, args: SetupArgs) -> Result<Report, Failure> {
     let home = create(&std::path::absolute(dir).map_err(Failure::usage)?)?;
     let [second, offline] = check_folders(&home, &args).map_err(Failure::usage)?;
     if let Some(address) = &args.offsite {
         SettingsArgs::from_environment().load_settings(&home, Vec::new())?.0.install_proxy();
-        let probed = Store::open(address, home.dir()).and_then(|it| it.probe());
-        probed.map_err(|error| Failure::usage(anyhow!("cannot use {address}: {error}")))?;
+        probe_offsite(&home, address).map_err(Failure::usage)?;
         save_credentials(&home, address)?;
     }
     let settings = settings(&home, &args, [&second, &offline])?;

@@ -234,6 +234,91 @@ fn old_machine_stops_once_the_bank_runs_on_another() {
 }
 
 #[test]
+fn objects_that_the_bank_did_not_sign_are_named_and_stop_nothing() {
+    let [bank, other] = [(); 2].map(|()| Bank::shipping_to("$PWD/far"));
+    let ((process, api), (other_process, other_api)) = (bank.start(), other.start());
+    let (_, account) = open(&api, "Asha", 11, 101, 1);
+    shipped(&other_api);
+    shipped(&api);
+    process.terminate().unwrap();
+    other_process.terminate().unwrap();
+    let (own, foreign) = (bank.series(), other.series());
+    let [folder, own, foreign] = [own.parent().unwrap(), &own, &foreign].map(Path::display);
+    // Another bank's series, this bank's under another name, a file, and increments.
+    let names = ["999999-other", "000002-copied", "18446744073709551615-file", "log/0000099999"];
+    bank.shell(&format!(
+        "cp -a {foreign} {folder}/{}; cp -a {own} {folder}/{}; touch {folder}/{}; cp $(ls {own}/log/* | tail -1) {own}/{}",
+        names[0], names[1], names[2], names[3]
+    ));
+    let (process, api) = bank.start();
+    let status = until(&api, "/v1/status", |it| {
+        it["stopped"] == true || names.iter().all(|name| it["findings"].to_string().contains(name))
+    });
+    assert_eq!(status["stopped"], false);
+    deposit(&api, &account, 5);
+    shipped(&api);
+    process.terminate().unwrap();
+
+    // They do not decide the next series' number either.
+    json(&bank.dir, &["restore"]);
+    let (_process, api) = bank.start();
+    shipped(&api);
+    bank.shell(&format!(
+        "test -d {folder}/000003-*; rm -r {folder}/{} {folder}/{}",
+        names[0], names[2]
+    ));
+    until(&api, "/v1/status", |it| !it["findings"].to_string().contains("did not sign"));
+    assert_eq!(balance(&api, &account), 105);
+}
+
+#[test]
+fn series_from_before_a_rebuild_is_listed_and_can_be_restored() {
+    let bank = Bank::shipping_to("$PWD/far");
+    let ((process, api), backup) = (bank.start(), bank.path("backup"));
+    let (_, account) = open(&api, "Asha", 11, 101, 1);
+    json(&bank.dir, &["backup", &backup]);
+    deposit(&api, &account, 5);
+    shipped(&api);
+    drop(process);
+    let good = bank.series().file_name().unwrap().display().to_string();
+
+    bank.lose_machine();
+    bank.shell("mkdir disk");
+    report(&bank.dir, &["rebuild", "--from-backup", &backup]);
+    let (process, api) = bank.start();
+    api.ok("/v1/resume", &json!({ "lost": api.read("/v1/status")["newer"]["number"] }));
+    shipped(&api);
+    assert_eq!(balance(&api, &account), 100);
+    drop(process);
+
+    bank.lose_machine();
+    let (far, key) = (bank.path("far"), bank.path("key"));
+    let newest = bank.restore_from(&far).1;
+    assert_eq!(newest["other_series"][0]["name"], good, "{newest}");
+    bank.lose_machine();
+    fails(&bank.dir, &["restore", &far, "--identity", &key, "--series", "7"], 2, &good);
+    let (exit, older) =
+        report(&bank.dir, &["restore", &far, "--identity", &key, "--series", &good]);
+    assert_eq!((exit, &older["series"]), (Some(1), &json!(good)), "{older}");
+    assert_eq!(older["copied_until"], newest["other_series"][0]["copied_until"]);
+    let (process, api) = bank.start();
+    json(&bank.dir, &["resume", "--lost", &older["lost"].to_string()]);
+    shipped(&api);
+    drop(process);
+    bank.lose_machine();
+    bank.restore_from(&far);
+    assert_eq!(balance(&bank.start().1, &account), 105);
+}
+
+#[test]
+fn run_check_tries_the_address() {
+    let bank = Bank::shipping_to("$PWD/far");
+    json(&bank.dir, &["run", "--check"]);
+    bank.shell("rmdir far");
+    fails(&bank.dir, &["run", "--check"], 3, "mount its disk");
+}
+
+#[test]
 fn old_bases_expire_and_a_lost_one_is_replaced() {
     let bank = Bank::shipping_to("$PWD/far");
     let start = || spawn_with(&bank.dir, &["--test-clock", "0"], &[]);

@@ -3,8 +3,8 @@
 
 use super::object::{self, Link, Manifest, Opened};
 use super::{
-    MANIFEST, Store, bank_folder, increment_name, list_bases, list_increments, list_numbered,
-    part_name,
+    MANIFEST, Store, bank_folder, increment_name, leading_number, list_bases, list_increments,
+    list_numbered, part_name,
 };
 use crate::keys::certificates::{Certified, load_installed};
 use crate::keys::{self, KeysError};
@@ -45,25 +45,25 @@ impl Anchor {
         Ok((network.is_some() || !anchor.keys.is_empty()).then_some(anchor))
     }
 
-    pub(super) fn of_network(network: NetworkId) -> Self {
-        Self { network: Some(network), ..Self::default() }
+    pub(super) fn of_bank(network: NetworkId, certificates: Vec<Certified>) -> Self {
+        Self { network: Some(network), keys: Vec::new(), certificates }
     }
 
-    /// Whether the bank of `folder`, which must be this one, has signed the manifest.
-    fn trusts(&self, manifest: &Opened<Manifest>, folder: &str) -> bool {
-        let Opened { content, signer, .. } = manifest;
-        let Ok(network) = Network::decode(&content.genesis) else { return false };
+    /// Returns the key of `certificate` if it may sign for the bank of `folder`, which must be this one.
+    pub(super) fn signer(
+        &self,
+        (genesis, certificate): (&[u8], &[u8]),
+        folder: &str,
+    ) -> Option<PublicKey> {
+        let network = Network::decode(genesis).ok()?;
         let (id, trust) = (network.id(), Trust::new(network));
-        let certificate = Signed::decode(&id, &content.certificate).ok();
-        let certificate =
-            certificate.and_then(|it| trust.verify_certificate(it, &mut Verifier::default()).ok());
-        certificate.is_some_and(|it| {
-            let is_retired = |own: &Certified| own.number == it.number && own.key != it.key;
-            it.key == *signer
-                && bank_folder(id, it.bank) == folder
-                && self.network.map_or_else(|| self.keys.contains(signer), |own| own == id)
-                && self.certificates.iter().all(|own| own.bank == it.bank && !is_retired(own))
-        })
+        let certificate = Signed::decode(&id, certificate).ok()?;
+        let it = trust.verify_certificate(certificate, &mut Verifier::default()).ok()?;
+        let is_retired = |own: &Certified| own.number == it.number && own.key != it.key;
+        let is_trusted = bank_folder(id, it.bank) == folder
+            && self.network.map_or_else(|| self.keys.contains(&it.key), |own| own == id)
+            && self.certificates.iter().all(|own| own.bank == it.bank && !is_retired(own));
+        is_trusted.then_some(it.key)
     }
 
     /// Whether the bank's folder may have this name.
@@ -81,6 +81,10 @@ impl Anchor {
 /// The result of a download.
 #[derive(Debug, Default)]
 pub struct Fetched {
+    /// The name of the series in the file.
+    pub series: String,
+    /// The bank's other series, newest first, each with the time at which it ends.
+    pub other_series: Vec<(String, u64)>,
     /// The time up to which the file has every change, in Unix seconds.
     pub until: u64,
     /// The number of increments that were applied to the base.
@@ -104,10 +108,11 @@ impl From<Error> for Failure {
 }
 
 /// Writes the newest state that the copy at `store` reaches to the mirror file `to`. `bank` chooses
-/// among several banks at one address.
+/// among several banks at one address, and `series` another series than the newest.
 pub fn fetch(
     store: &Store,
-    (identities, anchor, bank): (&Identities, &Anchor, Option<u16>),
+    (identities, anchor): (&Identities, &Anchor),
+    (bank, series): (Option<u16>, Option<&str>),
     to: &Path,
 ) -> io::Result<Fetched> {
     let is_chosen = |it: &String| bank.is_none_or(|bank| it.ends_with(&format!("-{bank}")));
@@ -126,8 +131,12 @@ pub fn fetch(
         }
     };
     let source = Source { store: &store.within(&folder), folder: &folder, identities, anchor };
-    let mut damage = Vec::new();
-    for (age, series) in list_numbered(source.store, "")?.iter().rev().enumerate() {
+    let (mut damage, all) = (Vec::new(), list_numbered(source.store, "")?);
+    if let Some(name) = series.filter(|name| all.iter().all(|it| it != name)) {
+        return Err(Error::other(format!("there is no series {name}, only: {}", all.join(", "))));
+    }
+    let by_age = all.iter().rev().enumerate();
+    for (age, series) in by_age.filter(|(_, it)| series.is_none_or(|name| name == *it)) {
         let bases = list_bases(source.store, series)?;
         damage.extend(bases.is_empty().then(|| format!("{folder}/{series}: it has no base")));
         for base in bases.iter().rev() {
@@ -135,7 +144,11 @@ pub fn fetch(
                 Ok(fetched) => {
                     let is_cut_short = fetched.is_cut_short || age > 0;
                     let damage = [damage, fetched.damage].concat();
-                    return Ok(Fetched { damage, is_cut_short, ..fetched });
+                    let others = all.iter().rev().filter(|it| *it != series);
+                    let other_series =
+                        others.filter_map(|it| Some((it.clone(), source.end_of(it)?))).collect();
+                    let series = series.clone();
+                    return Ok(Fetched { series, other_series, damage, is_cut_short, ..fetched });
                 }
                 Err(Failure::Damage(why)) => damage.push(why),
                 Err(Failure::Io(error)) => return Err(error),
@@ -160,13 +173,7 @@ impl Source<'_> {
     /// Writes `base` to the file `to`, and applies its increments up to number `last` or the first
     /// unusable one.
     pub(super) fn download(&self, base: &str, last: u64, to: &Path) -> Result<Fetched, Failure> {
-        let name = format!("{base}/{MANIFEST}");
-        let manifest = object::open((&name, &self.get(&name)?), self.identities, None);
-        let manifest = manifest.map_err(|why| self.damage(&name, why))?;
-        if !self.anchor.trusts(&manifest, self.folder) {
-            return Err(self.damage(&name, "it is forged, or belongs to another bank"));
-        }
-        let Opened { content: Manifest { at, parts, .. }, signer, .. } = manifest;
+        let Opened { content: Manifest { at, parts, .. }, signer, .. } = self.manifest(base)?;
         let (mut file, parts) = (File::create(to)?, Vec::from_iter(parts.iter().enumerate()));
         for some in parts.chunks(CONCURRENCY) {
             for part in in_parallel(some, |(index, hash)| self.part(&part_name(base, *index), hash))
@@ -202,6 +209,27 @@ impl Source<'_> {
             }
         }
         Ok(fetched)
+    }
+
+    /// Returns the time of the last object of `series`, or `None` if it has no usable base.
+    fn end_of(&self, series: &str) -> Option<u64> {
+        let mut bases = list_bases(self.store, series).ok()?.into_iter().rev();
+        let (after, base) =
+            bases.find_map(|it| leading_number(&it).zip(self.manifest(&it).ok()))?;
+        let last = list_increments(self.store, series, after).ok()?.pop();
+        let link = last.and_then(|it| self.link(&increment_name(series, it.0), base.signer).ok());
+        Some(link.map_or(0, |it| it.content.at).max(base.content.at))
+    }
+
+    fn manifest(&self, base: &str) -> Result<Opened<Manifest>, Failure> {
+        let name = format!("{base}/{MANIFEST}");
+        let manifest = object::open((&name, &self.get(&name)?), self.identities, None);
+        let manifest: Opened<Manifest> = manifest.map_err(|why| self.damage(&name, why))?;
+        let Manifest { genesis, certificate, .. } = &manifest.content;
+        if self.anchor.signer((genesis, certificate), self.folder) != Some(manifest.signer) {
+            return Err(self.damage(&name, "it is forged, or belongs to another bank"));
+        }
+        Ok(manifest)
     }
 
     fn part(&self, name: &str, hash: &[u8; 32]) -> Result<Vec<u8>, Failure> {

@@ -1,7 +1,7 @@
 //! Uploads increments and bases, tests each base, and deletes expired ones. Every method blocks.
 
 use super::fetch::{Anchor, Failure, Source};
-use super::object::{self, Link, Manifest};
+use super::object::{self, Link, Manifest, Stamp};
 use super::{
     MANIFEST, SCRATCH, Store, bank_folder, increment_name, leading_number, list_bases,
     list_increments, list_numbered, part_name,
@@ -12,6 +12,7 @@ use crate::keys::certificates::load_installed;
 use crate::recovery::encrypted::{Identities, Readers};
 use crate::recovery::restore::remove_folder;
 use crate::recovery::target::random;
+use borsh::BorshSerialize;
 use data_encoding::HEXLOWER;
 use flate2::Compression;
 use flate2::read::GzEncoder;
@@ -24,13 +25,16 @@ use hundi_node_runtime::home::Home;
 use std::fs::{self, File};
 use std::io::{self, Error, Read};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// The size of a base's parts before compression. A failed upload repeats one part.
 const PART_BYTES: u64 = 8 << 20;
 const PART_ATTEMPTS: usize = 3;
 /// How many bases stay whatever their age, in case the clock is wrong.
 const KEPT_MIN: usize = 3;
+/// From this number on, a series counts only if the bank has signed it, so that no stray name can use
+/// up the six digits by which series are sorted.
+const SIGNED_FROM: u64 = 900_000;
 
 /// What [`Shipper::ship`] has achieved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,8 +43,8 @@ pub enum Shipment {
     Until(u64),
     /// The series has no tested base yet.
     NeedsBase,
-    /// The copy has changes that the books lack: they have gone back in time, or another gateway
-    /// has taken over.
+    /// The bank has signed changes in the copy that the books lack: they have gone back in time, or
+    /// another gateway has taken over.
     Ahead,
 }
 
@@ -65,6 +69,8 @@ pub struct Shipper {
     outbox: Outbox,
     keys: Arc<Keys>,
     bank: BankId,
+    folder: String,
+    anchor: Anchor,
     genesis: Vec<u8>,
     certificate: Vec<u8>,
     schedule: Backups,
@@ -74,6 +80,8 @@ pub struct Shipper {
     test_key: Identities,
     context: [u8; 32],
     progress: Mutex<Progress>,
+    /// Not part of `progress`, which stays locked during an upload.
+    unsigned: Mutex<Vec<String>>,
 }
 
 impl Shipper {
@@ -85,16 +93,18 @@ impl Shipper {
         let home = Home::open(&bank.dir).map_err(Error::other)?;
         let network = home.network().map_err(Error::other)?;
         let installed = load_installed(&home).map_err(Error::other)?;
-        let certificate = installed.into_iter().find(|it| it.key == keys.settle.public());
+        let certificate = installed.iter().find(|it| it.key == keys.settle.public()).cloned();
         let certificate = certificate.ok_or_else(|| Error::other("restart after `key retire`"))?;
         let (readers, test_key) = Readers::with_test_key(&bank.backups.recipients)?;
         let context = (address.to_string(), &bank.backups.recipients, certificate.key);
+        let folder = bank_folder(network.id(), certificate.bank);
         Ok(Self {
-            store: Store::open(address, &bank.dir)?
-                .within(&bank_folder(network.id(), certificate.bank)),
+            store: Store::open(address, &bank.dir)?.within(&folder),
             outbox,
             keys,
             bank: (network.id(), certificate.bank),
+            folder,
+            anchor: Anchor::of_bank(network.id(), installed),
             genesis: network.encode(),
             certificate: certificate.encode(),
             schedule: bank.backups.clone(),
@@ -103,6 +113,7 @@ impl Shipper {
             test_key,
             context: blake3::hash(&codec::encode(&context)).into(),
             progress: Mutex::default(),
+            unsigned: Mutex::default(),
         })
     }
 
@@ -111,22 +122,19 @@ impl Shipper {
         Ok(self.outbox.series().map_err(Error::other)?.filter(|it| it.context == self.context))
     }
 
+    /// Returns the names that come after the bank's last upload, but that it has not signed.
+    pub fn unsigned(&self) -> Vec<String> {
+        lock(&self.unsigned)
+            .iter()
+            .map(|it| format!("{}/{}", self.folder, it.escape_debug()))
+            .collect()
+    }
+
     /// Uploads the commits in the outbox as one increment. Begins a series if there is none.
     pub fn ship(&self, now: u64) -> io::Result<Shipment> {
-        let mut progress = self.progress.lock().unwrap_or_else(PoisonError::into_inner);
-        let Some(series) = self.series()? else {
-            self.outbox.end_series().map_err(Error::other)?;
-            return self.begin_series().map(|()| Shipment::NeedsBase);
-        };
-        // A crash leaves at most one increment that the mirror does not know of.
-        if !progress.is_compared
-            && !list_increments(&self.store, &series.name, series.increments + 1)?.is_empty()
-        {
-            return Ok(Shipment::Ahead);
-        }
-        progress.is_compared = true;
-        // A bank that was restored elsewhere begins a later series.
-        if list_numbered(&self.store, "")?.pop().is_some_and(|it| it > series.name) {
+        let mut progress = lock(&self.progress);
+        let series = self.series()?.map_or_else(|| self.begin_series(), Ok)?;
+        if self.is_overtaken(&series, &mut progress.is_compared)? {
             return Ok(Shipment::Ahead);
         }
         let name = increment_name(&series.name, series.increments + 1);
@@ -136,8 +144,7 @@ impl Shipper {
                 Some(increment) => {
                     let (end, link) =
                         (increment.end, Link { previous: series.previous, at: now, increment });
-                    let (sealed, digest) =
-                        object::seal((&name, &link), &*self.keys.settle, &self.readers)?;
+                    let (sealed, digest) = self.seal(&name, &link)?;
                     Pending { name, sealed, digest, end, at: now }
                 }
                 None => return Ok(Shipment::NeedsBase),
@@ -154,12 +161,63 @@ impl Shipper {
         Ok(series.base.map_or(Shipment::NeedsBase, |_| Shipment::Until(pending.at)))
     }
 
+    /// Whether the bank has signed anything after `series`. Notes what only looks so.
+    fn is_overtaken(&self, series: &Series, is_compared: &mut bool) -> io::Result<bool> {
+        // A bank that was restored elsewhere begins a later series.
+        let mut later = list_numbered(&self.store, "")?;
+        later.retain(|it| *it > series.name);
+        let mut increments = Vec::new();
+        if !*is_compared {
+            // A crash leaves at most one increment that the mirror does not know of.
+            increments = self.outer_increments(&series.name, series.increments + 1)?;
+            *is_compared = increments.is_empty();
+        }
+        let unsigned = [&later[..], &increments].concat();
+        for name in &later {
+            increments.extend(self.outer_increments(name, 0)?);
+        }
+        let is_overtaken = self.has_signed_any(&increments)?;
+        *lock(&self.unsigned) = if is_overtaken { Vec::new() } else { unsigned };
+        Ok(is_overtaken)
+    }
+
+    /// Names the first and the last increment of `series` after number `after`.
+    fn outer_increments(&self, series: &str, after: u64) -> io::Result<Vec<String>> {
+        let mut all = list_increments(&self.store, series, after)?.into_iter();
+        let ends = [all.next(), all.next_back()].into_iter().flatten();
+        Ok(ends.map(|(number, _)| increment_name(series, number)).collect())
+    }
+
+    fn has_signed_any(&self, names: &[String]) -> io::Result<bool> {
+        for name in names {
+            if let Some(stamp) = self.store.get(name)?.and_then(|it| Stamp::read(&it))
+                && let Some(key) =
+                    self.anchor.signer((&self.genesis, &stamp.certificate), &self.folder)
+                && stamp.is_for(name, &key)
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    fn seal(&self, name: &str, content: &impl BorshSerialize) -> io::Result<(Vec<u8>, [u8; 32])> {
+        object::seal((name, content), (&*self.keys.settle, &self.certificate), &self.readers)
+    }
+
     /// Numbers the series after all others, because a clock can be wrong.
-    fn begin_series(&self) -> io::Result<()> {
-        let last = list_numbered(&self.store, "")?.pop().and_then(|it| leading_number(&it));
+    fn begin_series(&self) -> io::Result<Series> {
+        self.outbox.end_series().map_err(Error::other)?;
+        let mut last = 0;
+        for series in list_numbered(&self.store, "")? {
+            let number = leading_number(&series).unwrap_or(0);
+            if number < SIGNED_FROM || self.has_signed_any(&self.outer_increments(&series, 0)?)? {
+                last = number.max(last);
+            }
+        }
         let suffix = HEXLOWER.encode(&random().map_err(Error::other)?[..4]);
-        let name = format!("{:06}-{suffix}", last.unwrap_or(0).saturating_add(1));
-        self.outbox.begin_series(name, self.context).map(drop).map_err(Error::other)
+        let name = format!("{:06}-{suffix}", last.saturating_add(1));
+        self.outbox.begin_series(name, self.context).map_err(Error::other)
     }
 
     /// Whether `series` needs a base: it has none, or that is old, or something of it is lost.
@@ -167,6 +225,9 @@ impl Shipper {
         let Some(base) = &series.base else { return Ok(true) };
         let parts: u64 = self.store.list(&format!("{}/", base.name), "")?.values().sum();
         let log = list_increments(&self.store, &series.name, base.after.0)?;
+        if log.iter().any(|it| it.0 > series.increments + 1) {
+            lock(&self.progress).is_compared = false;
+        }
         let log: u64 = log.iter().filter(|it| it.0 <= series.increments).map(|it| it.1).sum();
         let is_whole = (parts, log) == (base.bytes, series.bytes - base.after.1);
         if !is_whole {
@@ -229,21 +290,21 @@ impl Shipper {
             parts.push(blake3::hash(&sealed).into());
         }
         let (genesis, certificate) = (self.genesis.clone(), self.certificate.clone());
-        let manifest =
-            (&*format!("{name}/{MANIFEST}"), &Manifest { genesis, certificate, at: now, parts });
-        upload(manifest.0, &object::seal(manifest, &*self.keys.settle, &self.readers)?.0)?;
+        let manifest = format!("{name}/{MANIFEST}");
+        upload(
+            &manifest,
+            &self.seal(&manifest, &Manifest { genesis, certificate, at: now, parts })?.0,
+        )?;
         Ok((series.name, Base { name, at: now, bytes, after: (series.increments, series.bytes) }))
     }
 
     /// Downloads the base with its increments so far, and extracts both stores, as `restore` does.
     fn test(&self, base: &Base, file: &Path) -> io::Result<()> {
-        let (folder, anchor) =
-            (bank_folder(self.bank.0, self.bank.1), Anchor::of_network(self.bank.0));
         let source = Source {
             store: &self.store,
-            folder: &folder,
+            folder: &self.folder,
             identities: &self.test_key,
-            anchor: &anchor,
+            anchor: &self.anchor,
         };
         let last = self.series()?.map_or(0, |it| it.increments);
         let damage = match source.download(&base.name, last, file) {
@@ -287,4 +348,8 @@ impl Shipper {
         // The manifest sorts last, and must go first.
         objects.keys().rev().try_for_each(|it| self.store.delete(it)).map(|()| false)
     }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

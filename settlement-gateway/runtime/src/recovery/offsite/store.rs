@@ -176,8 +176,12 @@ fn mounted(root: &Path) -> io::Result<PathBuf> {
     root.is_dir().then(|| root.to_owned()).ok_or_else(missing)
 }
 
+/// As in a bucket, a file has no entries, and a folder no content.
 fn if_found<T>(result: io::Result<T>) -> io::Result<Option<T>> {
-    result.map(Some).or_else(|it| if it.kind() == ErrorKind::NotFound { Ok(None) } else { Err(it) })
+    result.map(Some).or_else(|error| match error.kind() {
+        ErrorKind::NotFound | ErrorKind::NotADirectory | ErrorKind::IsADirectory => Ok(None),
+        _ => Err(error),
+    })
 }
 
 impl S3 {
