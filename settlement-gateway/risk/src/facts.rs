@@ -30,7 +30,7 @@ pub enum Input {
 }
 
 impl Input {
-    /// Every input, in declaration order.
+    /// Every input, in declaration order. The journal stores scorecards in this order, so only append.
     pub const ALL: [Self; 9] = [
         Self::Days,
         Self::Payments,

@@ -240,14 +240,14 @@ fn add_frozen(report: &mut Report, frozen: &[(CustomerId, Currency, u64)]) {
 /// Kinds of data stored only in the customer database, which `rebuild` cannot recover from the
 /// journal.
 const DATABASE_ONLY: [&str; 9] = [
-    "names, details and villages",
+    "names, details and who lives in which village",
     "new logins, passwords and passkeys",
     "new API keys and webhooks",
     "memos and slip numbers",
     "requests for money",
     "invitations",
     "standing rules",
-    "scoring models, disputes and flags",
+    "unused scoring models, disputes, flags and complaints' texts",
     "the audit log and pending approvals",
 ];
 /// Maximum number of accounts to print whose customer name could not be recovered. `--json` lists

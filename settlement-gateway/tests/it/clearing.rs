@@ -1,14 +1,15 @@
 //! Clearing between two banks whose customers pay each other, driven by operator commands.
 
 use crate::client::Api;
-use crate::command_line::{connect, fails, json, spawn};
+use crate::command_line::{connect, copy, fails, json, spawn};
 use crate::desk::{agree, deed, member};
-use crate::gateway::{audited, open};
+use crate::gateway::{audited, open, until};
 use hundi_kit::process::Process;
 use hundi_kit::{Node, init_banks};
 use hundi_ledger::id::BankNumber;
 use hundi_people::Person;
 use serde_json::json;
+use std::fs;
 use std::path::Path;
 
 /// Initialises two banks in one network, as described in docs/operating/running.md.
@@ -18,6 +19,23 @@ pub fn init(first: &Path, second: &Path) {
     init_banks(&[(&first, "Saraswati"), (&second, "Lakshmi")], &[]).unwrap();
 }
 
+/// Returns the phone of the second bank's customer.
+fn payee_at(bank: &Api) -> Person {
+    let status = bank.read("/v1/status");
+    let [network, sealing] = ["network", "sealing_key"].map(|it| status[it].as_str().unwrap());
+    let mut payee = Person::new(network.parse().unwrap(), sealing.parse().unwrap(), 12);
+    payee.author.bank = BankNumber(2);
+    payee
+}
+
+/// Closes the tasks that a restore has left to staff.
+pub fn close_restore_tasks(bank: &Api) {
+    let all = bank.read("/v1/restore-tasks")["tasks"].take();
+    for task in all.as_array().unwrap().iter().filter(|it| it["kind"] == "manual") {
+        bank.ok(&format!("/v1/restore-tasks/{}/close", task["id"].as_str().unwrap()), &json!({}));
+    }
+}
+
 /// Starts two banks, and pays 20.00 in two parts from a customer of the first to a customer of the second. Also
 /// returns the API path of the payee's account.
 fn have_paid(first: &Path, second: &Path) -> ([Process; 2], [Api; 2], String) {
@@ -25,12 +43,7 @@ fn have_paid(first: &Path, second: &Path) -> ([Process; 2], [Api; 2], String) {
     crate::gateway::set_midday_zone(second);
     let processes = [first, second].map(spawn);
     let [here, there] = [first, second].map(connect);
-    let (mut payer, _) = open(&here, "Asha", 11, 10_000, 5_000);
-
-    let sealing = there.read("/v1/status")["sealing_key"].as_str().unwrap().parse().unwrap();
-    let network = here.read("/v1/status")["network"].as_str().unwrap().parse().unwrap();
-    let mut payee = Person::new(network, sealing, 12);
-    payee.author.bank = BankNumber(2);
+    let ((mut payer, _), payee) = (open(&here, "Asha", 11, 10_000, 5_000), payee_at(&there));
     let opened = there.ok("/v1/accounts", &json!({ "name": "Binu", "currency": "INR" }));
     let account = opened["account"].as_str().unwrap();
     let path = format!("/v1/accounts/{account}");
@@ -121,6 +134,53 @@ fn interbank_payments_are_cleared_and_settled() {
         assert!(owed.into_iter().flatten().all(|owed| owed == 0), "{books}");
     }
     assert!(processes.into_iter().all(|it| it.terminate().unwrap() == Some(0)));
+}
+
+#[test]
+fn restored_bank_clears_by_file_only_after_importing_its_old_files() {
+    for recovery in ["backup, rebuild", "backup, resume", "old journal, accept the loss"] {
+        let dir = tempfile::tempdir().unwrap();
+        let [first, second, old] = ["first", "second", "old"].map(|it| dir.path().join(it));
+        let [backup, early, late] =
+            ["backup", "early", "late"].map(|it| dir.path().join(it).display().to_string());
+        let ([process, _other], [_, there], path) = have_paid(&first, &second);
+        json(&first, &["backup", &backup]);
+        process.terminate().unwrap();
+        copy(&first.join("journal"), &old);
+        let process = spawn(&first);
+        json(&first, &["clearing", "give", "--bank", "2", &early]);
+        json(&second, &["clearing", "take", &early]);
+        if recovery.starts_with("old journal") {
+            open(&connect(&first), "Ravi", 14, 100, 100);
+        }
+        process.terminate().unwrap();
+
+        if recovery.starts_with("backup") {
+            ["journal", "store"].iter().for_each(|it| fs::remove_dir_all(first.join(it)).unwrap());
+            json(&first, &["rebuild", "--from-backup", &backup]);
+        } else {
+            copy(&old, &first.join("journal"));
+        }
+        if recovery.ends_with("rebuild") {
+            json(&first, &["rebuild"]);
+        }
+        let (_process, here) = (spawn(&first), connect(&first));
+        if recovery.ends_with("resume") {
+            json(&first, &["resume"]);
+        } else if recovery.ends_with("loss") {
+            let status = until(&here, "/v1/status", |it| it["newer"].is_object());
+            json(&first, &["resume", "--lost", &status["newer"]["number"].to_string()]);
+        }
+        let (mut payer, _) = open(&here, "Meena", 13, 1_000, 1_000);
+        here.submit(&[payer.pay(&payee_at(&there), 700).item]);
+        let give = ["clearing", "give", "--bank", "2", &late];
+        fails(&first, &give, 1, "`clearing take`");
+        json(&first, &["clearing", "take", &early]);
+        close_restore_tasks(&here);
+        json(&first, &give);
+        json(&second, &["clearing", "take", &late]);
+        assert_eq!(there.read(&path)["pending_minor"], 2_700, "{recovery}");
+    }
 }
 
 #[test]

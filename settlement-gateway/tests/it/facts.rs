@@ -2,11 +2,14 @@
 //! survive every kind of restore.
 
 mod aliases;
+mod complaints;
 mod issuers;
 mod offline_orders;
 mod orders;
 mod payment_links;
 mod recovery_codes;
+mod refunds;
+mod risk;
 mod settlements;
 
 use crate::client::Api;

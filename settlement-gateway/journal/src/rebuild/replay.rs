@@ -6,9 +6,10 @@ use crate::books::account::{Account, CustomerId};
 use crate::books::transaction::{Key, Side, Transaction};
 use crate::debt::Receivable;
 use crate::hold::{Actor, Ending, EscrowId, Hold, HoldTerms, Movement, Purpose, escrow_change};
-use crate::input::{Operation, OperationKind, is_part, part_of};
+use crate::input::{Operation, OperationKind, Refund, is_part, part_of};
 use crate::payout::Payout;
 use crate::record::{Record, opening_id};
+use crate::refusal::{HandleError, OperateError};
 use crate::state::event::Change;
 use crate::state::lost_sales::LostSale;
 use crate::work::transfer::leg;
@@ -41,7 +42,7 @@ impl Rebuild<'_, '_> {
         if self.work.has_record(record.id()) {
             return (!posted.contains(&false)).then_some(());
         }
-        if posted.contains(&true) {
+        if posted.contains(&true) || self.exceeds_its_payment(change) {
             return None;
         }
         let state = self.work.state();
@@ -66,6 +67,17 @@ impl Rebuild<'_, '_> {
         }
         record.accounts().for_each(|account| self.work.open_customer(account));
         self.post(change.clone(), transactions.clone())
+    }
+
+    /// Whether the change is a refund that no longer fits, because others were made after its loss.
+    fn exceeds_its_payment(&self, change: &Change) -> bool {
+        let Change::RefundPosted { refund } = change else { return false };
+        let Refund { transfer, part, currency, amount, .. } = *refund;
+        let (kind, reference) =
+            (OperationKind::GiveBack { transfer, part }, part_of(&transfer, part));
+        let back = Operation { kind, currency, amount, reference };
+        let checked = self.work.check_refundable(&transfer, part, &back);
+        matches!(checked, Err(HandleError::Operate(OperateError::Returned(_))))
     }
 
     /// Whether the journal has taken another course, which does the record's work.

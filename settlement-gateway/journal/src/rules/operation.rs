@@ -159,7 +159,7 @@ impl Work<'_> {
 impl Work<'_> {
     /// Checks that a partial refund stays within the refundable amount, and returns the original
     /// transfer's payer and payee.
-    fn check_refundable(
+    pub(crate) fn check_refundable(
         &self,
         transfer: &[u8; 16],
         part: u8,

@@ -4,6 +4,7 @@
 use crate::migrate;
 use hundi_api::Done;
 use hundi_gateway_runtime::recovery::stale_journal::{self, known_until};
+use hundi_gateway_runtime::recovery::tasks;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::command::Call;
 use hundi_gateway_service::command::{Command, change};
@@ -111,6 +112,8 @@ pub(crate) async fn resume(
         // events; it is empty here, so the record is harmless if resuming fails below.
         let recovery = Recovery { first: events + 1, last: events, since, resumed_at: went_on };
         app.with_db(move |db| if_migrated(recoveries::save(db, &recovery))).await?;
+        let task = app.bank.ask(tasks::clearing_files).await?;
+        app.with_db(move |db| if_migrated(tasks::save(db, task.as_slice()))).await?;
         app.with_db(stale_marker::accept_loss).await?;
     }
     app.bank.handle(vec![Input::Resume]).await?;

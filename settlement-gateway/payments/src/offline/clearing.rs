@@ -10,6 +10,7 @@ use crate::offline::refusals::{self, REFUSAL_TAG};
 use crate::offline::remittances::{self, ADVICE_TAG, Received};
 use crate::offline::uploads::PendingUploads;
 use hundi_gateway_runtime::config::rails::CLEARING;
+use hundi_gateway_runtime::recovery::tasks::{self, TASKS};
 use hundi_gateway_service::access::MANAGE_FUNDS;
 use hundi_gateway_service::command::{
     Call, Command, change, file as read_file, file_upload as upload_command, find, read_page,
@@ -127,6 +128,14 @@ async fn issue(
     if !toggles::is_rail_on(&app, CLEARING).await? {
         let detail = "clearing is switched off: run `rail on clearing` first";
         return Err(Problem::conflict(detail).with_code(ErrorCode::SwitchedOff));
+    }
+    if let Some(id) = app.bank.ask(tasks::clearing_files).await?.map(|it| it.id())
+        && app.with_db(move |db| TASKS.get(db, &id)).await?.is_some()
+    {
+        return Err(Problem::conflict(
+            "a restore may have lost clearings: import your own files with `clearing take`, then \
+             have an admin close that task under Today in the back office",
+        ));
     }
     loop {
         let given = app.bank.handle(vec![Input::GiveClearings { to }]).await?;

@@ -7,6 +7,7 @@ mod overview;
 use crate::accounts::manage::{find, find_open};
 use hundi_gateway_service::command::{self, Call, Command, change, read};
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::safety::recovery_records::{Fact, record};
 use hundi_gateway_storage::db::villages;
 use hundi_gateway_types::dto::integrations::ApiScope::{Manage, Read};
 use hundi_gateway_types::dto::staff::Role::Reviewer;
@@ -63,16 +64,17 @@ async fn set(Call { app, at: account, .. }: Call, body: SetVillage) -> Result<Vi
         true => OfflineAllowance::VILLAGE,
         false => OfflineAllowance::default(),
     };
-    let settings = villages::Village {
+    let terms = villages::Village {
         near: near.map(|name| name.to_string()),
         payments: payments.unwrap_or(usual.payments),
         days: days.or(courier.map(Courier::days)).unwrap_or(usual.days),
         courier_days: Some(courier.map_or(0, |it| it.every_days)),
         returns_next_day: courier.is_some_and(|it| it.returns_next_day),
     };
+    record(&app, Fact::Village { account: customer, terms: terms.clone() }).await?;
     let stored = app.with_db(move |db| {
         moves_to.map_or(Ok(()), |name| villages::set_name(db, &customer, name.as_ref()))?;
-        Ok(render(villages::name_of(db, &customer)?, villages::set(db, &customer, &settings)?))
+        Ok(render(villages::name_of(db, &customer)?, terms))
     });
     let stored = stored.await?;
     app.monitor.mail.on_account_change(customer);

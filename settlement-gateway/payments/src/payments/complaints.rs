@@ -8,8 +8,9 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::idempotency::keyed;
 use hundi_gateway_service::paging::{Page, Paged, paged};
 use hundi_gateway_service::period::parse_day;
+use hundi_gateway_service::safety::recovery_records::Fact;
 use hundi_gateway_service::{Service, parse, reference, validate};
-use hundi_gateway_storage::db::complaints::Call as ComplaintRecord;
+use hundi_gateway_storage::db::complaints::{Call as ComplaintRecord, Outline};
 use hundi_gateway_storage::db::{self, complaints, customer_details};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::dto::complaints::{
@@ -18,6 +19,8 @@ use hundi_gateway_types::dto::complaints::{
 use hundi_gateway_types::dto::integrations::ApiScope::{Manage, Read};
 use hundi_gateway_types::dto::staff::Role::Support;
 use hundi_journal::account::CustomerId;
+use hundi_journal::input::Input;
+use hundi_ledger::codec;
 use serde::Deserialize;
 use serde_json::Value;
 use std::cmp::Reverse;
@@ -228,7 +231,9 @@ async fn record_complaint(call: Call, body: LogSupportCall) -> Result<ComplaintR
         before => Ok(before),
     });
     match stored.await? {
-        Some(it) if it.account == asked.0 && it.said.text == asked.1 => Ok(it.into()),
+        Some(it) if it.account == asked.0 && it.said.text == asked.1 => {
+            Ok(journal(&app, it).await?.into())
+        }
         Some(_) => Err(keyed::reference_used("another call")),
         None => Err(Problem::input("the due date is in the past: choose today or later")),
     }
@@ -242,7 +247,9 @@ async fn record_answer(call: Call, body: AnswerCall) -> Result<ComplaintResponse
     let complaint = app.with_db(move |db| complaints::find(db, &id)).await?;
     let complaint = complaint.ok_or_else(|| Problem::not_found("there is no such call"))?;
     match &complaint.answer {
-        Some(first) if first.text == answer.text => return Ok(complaint.into()),
+        Some(first) if first.text == answer.text => {
+            return Ok(journal(&app, complaint).await?.into());
+        }
         Some(_) => {
             return Err(Problem::conflict("this call was already answered: record a new call"));
         }
@@ -255,5 +262,20 @@ async fn record_answer(call: Call, body: AnswerCall) -> Result<ComplaintResponse
         parse(&complaint.account, "account")?,
         ComplaintRecord { answer: Some(answer), ..complaint },
     );
-    app.with_db(move |db| complaints::save(db, &account, &answered).map(|()| answered.into())).await
+    let saved = app.with_db(move |db| complaints::save(db, &account, &answered).map(|()| answered));
+    Ok(journal(&app, saved.await?).await?.into())
+}
+
+/// Journals the outline of a stored complaint, so that it stays due after a restore. A retry adds
+/// nothing, because the record's ID derives from its content.
+pub(super) async fn journal(
+    app: &Service,
+    call: ComplaintRecord,
+) -> Result<ComplaintRecord, Problem> {
+    if let Some(fact) = Outline::of(&call).map(Fact::Complaint) {
+        let hash = blake3::derive_key("hundi 2027 complaint", &codec::encode(&fact));
+        let stored = fact.encode(std::array::from_fn(|at| hash[at]), app.clock.micros());
+        app.bank.handle(vec![Input::Note(stored)]).await?;
+    }
+    Ok(call)
 }

@@ -97,11 +97,17 @@ pub(crate) async fn file(
             None if open.count() < OPEN_MAX => {
                 complaints::save(db, &account, &new).map(|()| Some(new))
             }
+            Some(found) if found.said.text == complaints::LOST_TEXT && found.answer.is_none() => {
+                let said = StaffNote { at: found.said.at, ..new.said };
+                let restored = Complaint { said, ..found.clone() };
+                complaints::save(db, &account, &restored).map(|()| Some(restored))
+            }
             found => Ok(found.cloned()),
         }
     });
-    stored.await?.ok_or_else(|| {
+    let stored = stored.await?.ok_or_else(|| {
         Problem::conflict(format!("you have {OPEN_MAX} unanswered reports: call your bank"))
             .with_code(ErrorCode::ManyReports)
-    })
+    })?;
+    super::complaints::journal(app, stored).await
 }

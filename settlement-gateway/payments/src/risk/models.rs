@@ -7,8 +7,9 @@ use crate::risk::RiskState;
 use hundi_gateway_service::access::MANAGE_FUNDS;
 use hundi_gateway_service::command::{Call, Command, NoParams, change, file, read};
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::safety::recovery_records::{Fact, record};
 use hundi_gateway_service::{Service, blocking, parse};
-use hundi_gateway_storage::db::risk;
+use hundi_gateway_storage::db::risk::{self, ActiveModel};
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::risk::{
     Comparison, Model, Policy as PolicyResponse, TierComparison, UseModel,
@@ -54,7 +55,13 @@ async fn export_training_data(Call { app, .. }: Call, _: NoParams) -> Result<Vec
 
 async fn store_model(Call { app, .. }: Call, learned: TrainedScorecard) -> Result<Model, Problem> {
     learned.card.check().map_err(Problem::input)?;
+    activation(0, &learned.card)?;
     app.with_db_at(move |db, now| risk::save_model(db, Model { model: 0, at: now, learned })).await
+}
+
+fn activation(model: u32, card: &Card) -> Result<Fact, Problem> {
+    let too_large = || Problem::input("the scorecard has too many steps: use at most 160 in all");
+    ActiveModel::new(model, card).map(Fact::Model).ok_or_else(too_large)
 }
 
 async fn load_scorecard(app: &Service, model: u32) -> Result<Card, Problem> {
@@ -99,9 +106,7 @@ async fn activate(
     Call { app, .. }: Call,
     UseModel { model }: UseModel,
 ) -> Result<PolicyResponse, Problem> {
-    load_scorecard(&app, model).await?;
-    app.with_db(move |db| risk::use_model(db, model)).await?;
-    app.state.invalidate_caches();
+    record(&app, activation(model, &load_scorecard(&app, model).await?)?).await?;
     app.domain::<RiskState>().model_changed.notify_one();
     rules::show(&app).await
 }

@@ -6,6 +6,7 @@
 pub mod accounts;
 pub mod gaps;
 mod limits;
+mod refunds;
 mod terminals;
 
 use super::backup::{self, Backup, BackupError};
@@ -34,7 +35,7 @@ use hundi_gateway_types::base::clock::Clock;
 use hundi_gateway_types::base::house::is_house;
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::bank::{Bank, HandleError};
-use hundi_journal::hold::EscrowId;
+use hundi_journal::hold::{EscrowId, Hold};
 use hundi_journal::input::{Input, Operation, OperationKind};
 use hundi_journal::rebuild::{Missing, Rebuilt};
 use hundi_journal::state::Customer;
@@ -211,9 +212,10 @@ pub fn from_records(
     for file in &files {
         items.append(&mut records::read(file).map_err(read_failed(file))?);
     }
-    let (days, replayed) = (accounts.closed_days(), accounts.records());
+    let (days, mut replayed) = (accounts.closed_days(), accounts.records());
     let operations = accounts.files().to_vec();
-    let (accounts, mut rows) = accounts.accounts(loaded.number)?;
+    let (mut accounts, mut rows) = accounts.accounts(loaded.number)?;
+    let withheld = refunds::withhold(&bank, &mut replayed, &mut accounts.operations);
     let (known, since) = (bank.events(), bank.decided_at());
     let is_copy =
         known > 0 && target.dir.as_deref().map_or(Ok(false), restore_detection::is_copy)?;
@@ -243,7 +245,8 @@ pub fn from_records(
         unit.events.extend(bank.admit_payee(now, owner, terminal, &loaded.keys));
     }
     let rebuilt = bank.rebuild_with(now, random()?, &items, (&accounts, &replayed), &loaded.keys);
-    let Rebuilt { mut outputs, missing } = rebuilt;
+    let Rebuilt { mut outputs, mut missing } = rebuilt;
+    missing.extend(withheld.iter().map(|it| Missing::Operation(it.reference)));
     // The records may have brought certificates that are newer than the directory's.
     if !certificates::includes(&target.network.id(), &loaded.certificates, bank.certificates()) {
         keys::restored::load(home, &settings.access, (&bank, &[], &[]), run == Run::Real)?;
@@ -253,6 +256,7 @@ pub fn from_records(
     let failed = accounts
         .operations
         .iter()
+        .chain(&withheld)
         .filter(|it| missing.contains(&Missing::Operation(it.reference)))
         .map(|it| (it.reference, it))
         .collect();
@@ -416,6 +420,18 @@ pub fn backup(home: &Home, settings: &Settings, dir: &Path) -> Result<fs::File, 
     written
 }
 
+/// Lists the open holds while no gateway is using the journal. A directory without books has none.
+///
+/// # Errors
+/// See [`RebuildError`].
+pub fn open_holds(home: &Home, settings: &Settings) -> Result<Vec<Hold>, RebuildError> {
+    if settings.store() == JournalLocation::Directory && !journal_dir(home).is_dir() {
+        return Ok(Vec::new());
+    }
+    let bank = Target::open(home, settings, keys::number(home)?, Run::Dry)?.load()?;
+    Ok(bank.open_holds().values().cloned().collect())
+}
+
 /// Restores a backup into a directory that has keys but no journal, and leaves payment processing
 /// halted. Also returns the timestamp of the backup's last event (0 in a dry run).
 ///
@@ -448,6 +464,7 @@ pub fn from_backup(
         let mut bank = target.load()?;
         let (known, since) = (bank.events(), bank.decided_at());
         let events = vec![bank.stop_as_restored(Clock::system().now(), since)];
+        tasks::save(&*target.db, tasks::clearing_files(&bank).as_slice())?;
         target.append(known, &Unit { events, ..Unit::default() }, None)?;
         target.dir.as_deref().map_or(Ok(()), restore_detection::mark)?;
         Ok((books, since))
@@ -482,7 +499,8 @@ pub fn restore_database(home: &Home, settings: &Settings, file: &Path) -> Result
     let of = (target.network.id(), target.number);
     let from = backup::open_database(file, home.dir(), of);
     let from = from.map_err(|error| RebuildError::Backup(file.to_path_buf(), error))?;
-    let copied = db::copy(&from, &*target.db, bank.authors().keys().copied());
+    let copied = db::complaints::forget_outlines(&*target.db)
+        .and_then(|()| db::copy(&from, &*target.db, bank.authors().keys().copied()));
     // The backup may contain credentials revoked since. Have the journal's revocations reapplied,
     // even if the copy failed partway.
     projection::reset(&*target.db)?;

@@ -126,7 +126,7 @@ pub(super) fn checklist(bank: &Bank, settings: &Settings, lost: Lost) -> Vec<Tas
         format!(
             "Enter again the cash, online payments and transfers after {since} that the books \
              lack: compare each with its slip or statement first. Without an operations file they \
-             are lost, as are vouchers, tokens, pauses and revocations from that period"
+             are lost, as are vouchers, tokens, pauses, revocations and complaints from that period"
         )
     };
     let names = (lost.names > 0).then(|| {
@@ -136,18 +136,27 @@ pub(super) fn checklist(bank: &Bank, settings: &Settings, lost: Lost) -> Vec<Tas
             lost.names
         )
     });
-    let settings_lost = if lost.has_operations_file { "" } else { ", limits and fraud rules" };
+    let settings_lost =
+        if lost.has_operations_file { "" } else { ", limits, village terms and risk settings" };
     let decisions = format!(
         "Repeat the freezes{settings_lost} that staff decided after {since}. Pending \
          change requests were declined and unused invitations withdrawn: make them again if needed"
     );
-    let clearings = (bank.network().definition().banks.len() > 1).then(|| {
-        format!("Run `clearing take` on your own clearing files since {since}, oldest first, then on the other banks'. Members' clearings return by themselves")
-    });
     let rails =
         settings.has_rails().then(|| format!("Run `rail reconcile` for each day since {since}"));
-    let all = [Some(money), Some(decisions), names, clearings, rails];
-    all.into_iter().flatten().map(Task::manual).collect()
+    let all = [Some(money), Some(decisions), names, rails];
+    all.into_iter().flatten().map(Task::manual).chain(clearing_files(bank)).collect()
+}
+
+/// Returns the task that stops clearing by file, unless the bank is alone in its network. Books that
+/// have lost a clearing would sign its number again, and the other bank would refuse that file and
+/// all later ones.
+pub fn clearing_files(bank: &Bank) -> Option<Task> {
+    // The text determines the ID by which an open task is found.
+    let detail = "Run `clearing take` on your own clearing files that the books may lack, oldest \
+        first, then on the other banks'. Members' clearings return by themselves. Then close this \
+        task, which stops clearing by file";
+    (bank.network().definition().banks.len() > 1).then(|| Task::manual(detail.to_owned()))
 }
 
 /// Voids the quotes of books that may lack their last changes after the Unix time `until`, and
@@ -185,7 +194,8 @@ pub(super) fn cancel_pending(db: &dyn Database, now: u64) -> Result<(), StoreErr
     unused.try_for_each(|invitation| db.withdraw(&invitation.id, now))
 }
 
-pub(super) fn save(db: &dyn Database, tasks: &[Task]) -> Result<(), StoreError> {
+/// Stores open tasks.
+pub fn save(db: &dyn Database, tasks: &[Task]) -> Result<(), StoreError> {
     let mut statements = Vec::new();
     for task in tasks {
         statements.extend([TASKS.forgetting(&task.id()), TASKS.adding(&task.id(), None, task)?]);

@@ -24,8 +24,9 @@ use hundi_gateway_storage::db::rails::{AcceptedRate, Component};
 use hundi_gateway_storage::db::recovery_codes::{CoolingOff, RecoveryCode};
 use hundi_gateway_storage::db::remittances::Remittance;
 use hundi_gateway_storage::db::revocations::Credential;
-use hundi_gateway_storage::db::risk::RuleChange;
-use hundi_gateway_storage::db::{Database, external, orders, staff};
+use hundi_gateway_storage::db::risk::{ActiveModel, RuleChange};
+use hundi_gateway_storage::db::villages::Village;
+use hundi_gateway_storage::db::{Database, complaints, external, orders, staff};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::id::{AliasId, ExternalPaymentId, PaymentLinkId};
 use hundi_gateway_types::base::interbank;
@@ -237,6 +238,15 @@ pub enum Fact {
     Limit(LimitDecision),
     /// A fraud rule was changed.
     Rule(RuleChange),
+    /// A scoring model was activated.
+    Model(ActiveModel),
+    /// An account's box and offline allowance were set.
+    Village {
+        account: CustomerId,
+        terms: Village,
+    },
+    /// A complaint or call needs an answer, or has got it.
+    Complaint(complaints::Outline),
 }
 
 /// The assignment of an account to a customer login.
@@ -292,7 +302,10 @@ impl Fact {
             Self::RecoveryCode(code) => ("recovery code", code.device.to_vec()),
             Self::Limit(decision) => ("limit", decision.device.0.to_vec()),
             Self::Rule(rule) => ("rule", rule.name.clone().into_bytes()),
+            Self::Model(_) => ("model", Vec::new()),
+            Self::Village { account, .. } => ("village", account.0.to_vec()),
             Self::Closed { .. }
+            | Self::Complaint(_)
             | Self::External(_)
             | Self::Booked(_)
             | Self::ConsentEnded { .. }
@@ -354,6 +367,7 @@ impl Fact {
             | Self::RecoveryCode(_)
             | Self::CoolingOff(_)
             | Self::Rule(_)
+            | Self::Model(_)
             | Self::Toggled { .. } => true,
             Self::Till(_)
             | Self::TillExplained { .. }
@@ -382,6 +396,8 @@ impl Fact {
             | Self::PullCounted { .. }
             | Self::Claimed { .. }
             | Self::Limit(_)
+            | Self::Village { .. }
+            | Self::Complaint(_)
             | Self::External(_) => false,
         }
     }

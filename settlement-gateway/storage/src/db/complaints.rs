@@ -2,14 +2,19 @@
 //! deleted when the customer is erased.
 
 use super::collections::Collection;
-use super::{Database, if_migrated};
+use super::rows::SqlStatement;
+use super::{Database, erase, if_migrated};
 use crate::journal::StoreError;
+use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_gateway_types::dto::complaints::{self as dto, CallStatus, Refusal, StaffNote};
 use hundi_journal::account::CustomerId;
 use serde::{Deserialize, Serialize};
 
 /// Retention period of declined payment attempts, in seconds.
 pub const RETENTION_SECONDS: u64 = 90 * 86_400;
+
+/// Stands in for a complaint or answer of which only the [`Outline`] is left.
+pub const LOST_TEXT: &str = "This text was lost in a restore: ask the customer.";
 
 /// Declined payment attempts, keyed by time and attempt id.
 const REFUSALS: Collection<Refusal> = Collection::of("refusal");
@@ -38,6 +43,53 @@ pub struct Call {
     /// The reply given to the customer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub answer: Option<StaffNote>,
+}
+
+/// What the journal records of a complaint or call that needs an answer. It has no texts or logins,
+/// because it cannot be erased.
+#[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub struct Outline {
+    id: String,
+    account: CustomerId,
+    is_complaint: bool,
+    created_at: u64,
+    answer_by: String,
+    answered_at: Option<u64>,
+}
+
+impl Outline {
+    /// Returns `None` for a call that needs no answer.
+    pub fn of(call: &Call) -> Option<Self> {
+        Some(Self {
+            id: call.id.clone(),
+            account: call.account.parse().ok()?,
+            is_complaint: call.is_complaint,
+            created_at: call.said.at,
+            answer_by: call.answer_by.clone()?,
+            answered_at: call.answer.as_ref().map(|it| it.at),
+        })
+    }
+
+    /// Builds the statements that add the complaint or its answer, if a restore has lost them.
+    pub fn restore_stmts(&self, db: &dyn Database) -> Result<Vec<SqlStatement>, StoreError> {
+        let lost = |at| StaffNote { at, by: "Unknown".to_owned(), text: LOST_TEXT.to_owned() };
+        let answer = self.answered_at.map(lost);
+        let restored = match find(db, &self.id)? {
+            // Even if it has its answer, because a backup may have added it as waiting too.
+            Some(call) if answer.is_some() => Call { answer: call.answer.or(answer), ..call },
+            None if !erase::is_erased(db, &self.account)? => Call {
+                id: self.id.clone(),
+                account: self.account.to_string(),
+                name: String::new(),
+                is_complaint: self.is_complaint,
+                said: lost(self.created_at),
+                answer_by: Some(self.answer_by.clone()),
+                answer,
+            },
+            _ => return Ok(Vec::new()),
+        };
+        save_stmts(&self.account, &restored)
+    }
 }
 
 impl From<Call> for dto::Call {
@@ -105,14 +157,32 @@ pub fn refusals_since(db: &dyn Database, since: u64) -> Result<Vec<Refusal>, Sto
 
 /// Saves a complaint in the open or the answered collection, according to its state.
 pub fn save(db: &dyn Database, account: &CustomerId, complaint: &Call) -> Result<(), StoreError> {
+    db.change(&save_stmts(account, complaint)?).map(drop)
+}
+
+fn save_stmts(account: &CustomerId, complaint: &Call) -> Result<Vec<SqlStatement>, StoreError> {
     let is_open = complaint.answer_by.is_some() && complaint.answer.is_none();
     let (id, collection) = (complaint.id.as_bytes(), if is_open { WAITING } else { ANSWERED });
-    db.change(&[WAITING.forgetting(id), collection.adding(id, Some(account.0), complaint)?])
-        .map(drop)
+    Ok(vec![WAITING.forgetting(id), collection.adding(id, Some(account.0), complaint)?])
 }
 
 pub fn find(db: &dyn Database, id: &str) -> Result<Option<Call>, StoreError> {
-    Ok(ANSWERED.get(db, id.as_bytes())?.or(WAITING.get(db, id.as_bytes())?))
+    // In this order, a call that is being answered is not missed.
+    let waiting = WAITING.get(db, id.as_bytes())?;
+    Ok(ANSWERED.get(db, id.as_bytes())?.or(waiting))
+}
+
+/// Deletes the calls that have only lost texts, so that a backup's rows can take their place. The
+/// journal brings back the others.
+pub fn forget_outlines(db: &dyn Database) -> Result<(), StoreError> {
+    for collection in [WAITING, ANSWERED] {
+        for call in collection.all(db)? {
+            if call.answer.iter().chain([&call.said]).all(|it| it.text == LOST_TEXT) {
+                collection.forget(db, call.id.as_bytes())?;
+            }
+        }
+    }
+    Ok(())
 }
 
 pub fn waiting(db: &dyn Database) -> Result<Vec<Call>, StoreError> {

@@ -18,6 +18,7 @@ use hundi_gateway_types::dto::orders::{
     CaptureMethod, Failure, OrderDiscount, OrderItem, OrderQuestions, OrderStatus, PaymentMethod,
 };
 use hundi_journal::account::CustomerId;
+use hundi_journal::fact::Fact;
 use hundi_journal::hold::EscrowId;
 use hundi_ledger::id::Hash;
 use serde::{Deserialize, Serialize};
@@ -123,6 +124,13 @@ pub struct Attempt {
 }
 
 impl State {
+    /// The kind of the recovery record that holds a state.
+    const FACT_KIND: u16 = 28;
+
+    pub fn from_fact(fact: &Fact) -> Option<Self> {
+        (fact.kind == Self::FACT_KIND).then(|| Self::try_from_slice(&fact.data).ok())?
+    }
+
     /// Returns the next version, for the caller to change.
     pub fn next(&self, now_micros: u64) -> Self {
         Self {

@@ -9,7 +9,10 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
 use hundi_gateway_types::dto::risk::{self as dto, Model, ReviewCause, ReviewedPayment, State};
 use hundi_journal::account::CustomerId;
-use hundi_risk::card::Card;
+use hundi_journal::fact::DATA_BYTES_MAX;
+use hundi_ledger::codec;
+use hundi_risk::card::{Card, Step};
+use hundi_risk::facts::Input;
 use hundi_risk::flows::FlowRule;
 use hundi_risk::place::Place;
 use hundi_risk::rules::{Action, Rule, RuleMatch};
@@ -25,6 +28,9 @@ const RULES: Collection<Value> = Collection::of("payment rule");
 const FLOW_RULES: Collection<Value> = Collection::of("flow rule");
 /// Scoring models, keyed by model number.
 const MODELS: Collection<Model> = Collection::of("risk model");
+/// The scorecards of the models that were activated, keyed by model number. They come from the
+/// journal, and so outlast a restore that loses their models.
+const CARDS: Collection<Card> = Collection::of("risk card");
 /// Two values: the number of the active scoring model, and the last journal event up to which
 /// offline payments have been screened against the risk rules.
 const NUMBERS: Collection<u64> = Collection::of("risk");
@@ -82,6 +88,36 @@ impl RuleChange {
         self.after.inspect(|after| body["after"] = json!(after));
         let rules = if self.after.is_some() { &RULES } else { &FLOW_RULES };
         put(rules, (self.name.as_bytes(), None), Some(&body))
+    }
+}
+
+/// The activation of a scoring model, as the journal records it.
+#[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub struct ActiveModel {
+    model: u32,
+    base: i16,
+    /// The lower bounds and points of each input's steps, in the order of [`Input::ALL`].
+    steps: Vec<Vec<(u32, i16)>>,
+}
+
+impl ActiveModel {
+    /// Returns `None` if the scorecard is too large for a recovery record, which no trained one is.
+    pub fn new(model: u32, card: &Card) -> Option<Self> {
+        let row = |input| {
+            card.steps.get(input).into_iter().flatten().map(|it| (it.from, it.points)).collect()
+        };
+        let new = Self { model, base: card.base, steps: Input::ALL.iter().map(row).collect() };
+        (codec::encode(&new).len() <= DATA_BYTES_MAX).then_some(new)
+    }
+
+    pub fn store_stmts(&self) -> Result<Vec<SqlStatement>, StoreError> {
+        let step = |&(from, points): &(u32, i16)| Step { from, points };
+        let rows = Input::ALL.into_iter().zip(&self.steps).filter(|(_, row)| !row.is_empty());
+        let steps = rows.map(|(input, row)| (input, row.iter().map(step).collect())).collect();
+        let card = Card { base: self.base, steps };
+        let mut all = put(&CARDS, (&self.model.to_be_bytes(), None), Some(&card))?;
+        all.extend(put(&NUMBERS, (IN_USE, None), Some(&self.model.into()))?);
+        Ok(all)
     }
 }
 
@@ -183,6 +219,9 @@ pub fn models(db: &dyn Database) -> Result<Vec<Model>, StoreError> {
 pub fn save_model(db: &dyn Database, mut new: Model) -> Result<Model, StoreError> {
     loop {
         new.model += 1;
+        if CARDS.get(db, &new.model.to_be_bytes())?.is_some_and(|it| it != new.learned.card) {
+            continue;
+        }
         let stored = MODELS.add(db, &new.model.to_be_bytes(), None, new.clone())?;
         if (&stored.learned.card, stored.learned.cases) == (&new.learned.card, new.learned.cases) {
             return Ok(stored);
@@ -195,15 +234,12 @@ pub fn load_scorecard(db: &dyn Database, model: u32) -> Result<Option<Card>, Sto
     if model == 0 {
         return Ok(Some(Card::usual()));
     }
-    Ok(MODELS.get(db, &model.to_be_bytes())?.map(|it| it.learned.card))
+    let id = model.to_be_bytes();
+    Ok(CARDS.get(db, &id)?.or(MODELS.get(db, &id)?.map(|it| it.learned.card)))
 }
 
 pub fn active_model(db: &dyn Database) -> Result<u32, StoreError> {
     Ok(NUMBERS.get(db, IN_USE)?.and_then(|it| it.try_into().ok()).unwrap_or(0))
-}
-
-pub fn use_model(db: &dyn Database, model: u32) -> Result<(), StoreError> {
-    NUMBERS.update(db, (IN_USE, None), |_| model.into()).map(drop)
 }
 
 pub fn screening_cursor(db: &dyn Database) -> Result<u64, StoreError> {

@@ -1,9 +1,11 @@
 //! Settings of accounts in villages without connectivity: their village, the local relay device (box)
 //! through which they reach the bank, and the terms of their offline spending limits.
 
-use super::Database;
 use super::collections::Collection;
+use super::rows::SqlStatement;
+use super::{Database, erase};
 use crate::journal::StoreError;
+use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
 use hundi_journal::account::CustomerId;
 use hundi_journal::renewal::{Courier, OfflineAllowance};
@@ -23,8 +25,8 @@ pub(crate) fn default_settings() -> Village {
     Village { near: None, payments, days, courier_days: Some(0), returns_next_day: false }
 }
 
-/// An account's box and offline allowance, as stored.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// An account's box and offline allowance. The journal stores it too, so do not change its fields.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct Village {
     /// The name of the computer (box) that collects the village's offline payments, if any. The
     /// bank passes the name to the account's phones.
@@ -48,6 +50,21 @@ impl Village {
         Some(Courier { every_days, returns_next_day: self.returns_next_day })
     }
 
+    /// Builds the statements that give an account these settings, unless its customer is erased.
+    pub fn store_stmts(
+        &self,
+        db: &dyn Database,
+        account: &CustomerId,
+    ) -> Result<Vec<SqlStatement>, StoreError> {
+        if erase::is_erased(db, account)? {
+            return Ok(Vec::new());
+        }
+        Ok(vec![
+            VILLAGES.forgetting(&account.0),
+            VILLAGES.adding(&account.0, Some(account.0), self)?,
+        ])
+    }
+
     /// Gives a row of 0.2.0 the weekly courier, unless staff have chosen too few days for one.
     fn with_courier(self) -> Self {
         const EARLIER_DEFAULT_DAYS: u8 = 10;
@@ -68,19 +85,6 @@ pub fn for_account(db: &dyn Database, account: &CustomerId) -> Result<Village, S
 /// Returns the names of all village hubs (boxes) that are assigned to an account.
 pub fn box_names(db: &dyn Database) -> Result<BTreeSet<String>, StoreError> {
     Ok(VILLAGES.all(db)?.into_iter().filter_map(|village| village.near).collect())
-}
-
-/// Stores an account's offline spending terms and the name of the local relay through which its
-/// phones reach the bank. Returns the stored value, which may be a concurrent writer's.
-pub fn set(
-    db: &dyn Database,
-    account: &CustomerId,
-    village: &Village,
-) -> Result<Village, StoreError> {
-    let current = VILLAGES.add(db, &account.0, Some(account.0), village.clone())?;
-    Ok(VILLAGES
-        .swap(db, &account.0, &current, village)?
-        .map_or_else(default_settings, Village::with_courier))
 }
 
 /// Returns the name of an account's village.

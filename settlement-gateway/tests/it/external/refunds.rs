@@ -3,6 +3,7 @@
 use super::seeded::site::{Loss, Site};
 use super::{FUNDS, at_bank, behave, path};
 use crate::client::Api;
+use crate::command_line::command;
 use crate::counter::PASSWORD;
 use crate::events::{all, text};
 use crate::gateway::{audited, balance, until};
@@ -12,6 +13,7 @@ use hundi_kit::wait::wait_for;
 use hundi_rails::simulator::Behaviour::{Normal, Reject, StayPending};
 use hundi_rails::{Money, Status};
 use serde_json::{Value, json};
+use std::fs;
 
 fn refund(api: &Api, payment: &Value, key: &str, minor: Option<u64>) -> Value {
     let path = format!("/v1/payments/{}/refunds", text(&payment["id"]));
@@ -81,6 +83,41 @@ fn converted_payment_is_refunded_at_its_own_rate() {
         );
         assert_eq!(takings(&reconciled(&shop.api)[0], ""), [19_500, 19_500]);
     });
+}
+
+#[test]
+fn late_operations_file_refunds_no_converted_payment_twice() {
+    let mut site = Site::new(Clock::system(), "", true);
+    let (shop, siti) = (site.customer(0, &["INR"]), site.customer(1, &["MYR"]));
+    for house in site.staff().read("/v1/rates")["accounts"].as_array().unwrap() {
+        let path = format!("/v1/accounts/{}/fund", text(&house["account"]));
+        site.staff().ok(&path, &json!({ "amount_minor": FUNDS }));
+    }
+    let code =
+        shop.api.ok("/v1/merchant-codes", &json!({ "scheme": "upi", "amount_minor": 19_500 }));
+    siti.reaches(&siti.pay(&json!({ "type": "qr", "code": code["code"] }), false), "succeeded");
+    let sale =
+        shop.api.read(&format!("/v1/accounts/{}/payments", shop.accounts[0]))["payments"][0].take();
+    let stop = |site: &Site| site.process.lock().unwrap().take().unwrap().terminate().unwrap();
+    let [operations, found] = ["operations", "found"].map(|it| site.dir().with_file_name(it));
+    site.back_up();
+    stop(&site);
+    let old = fs::read(&operations).unwrap();
+    site.recover(Loss::Nothing);
+    for (key, returned) in [("first", 6_500), ("second", 13_000)] {
+        assert_eq!(refund(&shop.api, &sale, key, Some(6_500))["returned_minor"], returned);
+    }
+    stop(&site);
+    fs::rename(&operations, &found).unwrap();
+    fs::write(&operations, old).unwrap();
+    site.recover(Loss::Disk);
+    assert_eq!(refund(&shop.api, &sale, "again", None)["returned_minor"], 19_500);
+    stop(&site);
+    command(&site.dir(), &["rebuild", "--operations", found.to_str().unwrap()]).output().unwrap();
+    site.recover(Loss::Nothing);
+    assert_eq!([&shop, &siti].map(|it| balance(&site.staff(), &it.accounts[0])), [FUNDS; 2]);
+    assert!(site.staff().read("/v1/restore-tasks").to_string().contains("65.00 INR from"));
+    audited(&site.staff());
 }
 
 #[test]

@@ -146,6 +146,7 @@ fn reused_clearing_number_stops_only_the_pair() {
             120,
             "the job signs nothing without the member"
         );
+        crate::clearing::close_restore_tasks(&one.staff);
         one.staff.ok("/v1/clearings/2", &json!({}));
         two.wire.lock().unwrap().loses_requests.clear();
         for bank in [&*one, &*two] {

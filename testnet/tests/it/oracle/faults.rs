@@ -210,6 +210,12 @@ fn clear(run: &mut Run) -> Result<bool> {
     if run.model.due_to_other_bank == 0 {
         return Ok(false);
     }
+    // A restore stops clearing until its tasks are closed.
+    let tasks = run.cluster.read("/v1/restore-tasks")?;
+    for task in list(&tasks["tasks"]).iter().filter(|it| it["kind"] == "manual") {
+        let path = format!("/v1/restore-tasks/{}/close", task["id"].as_str().context("no ID")?);
+        run.cluster.client.ok(0, &Request::staff(path, json!({})))?;
+    }
     let (client, paid) = (&run.cluster.client, run.draw.within(1..=run.model.due_to_other_bank));
     client.ok(0, &Request::staff("/v1/clearings/2", json!({})))?;
     let (_, file) = client.send_once(0, &Request::staff("/v1/clearings/2?from=0", Value::Null))?;

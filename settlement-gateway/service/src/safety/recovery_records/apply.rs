@@ -32,6 +32,7 @@ impl Fact {
             | Self::Mandate(_)
             | Self::Order(_)
             | Self::RecoveryCode(_)
+            | Self::Complaint(_)
             | Self::External(_) => true,
             Self::Pause { .. }
             | Self::Booked(_)
@@ -72,6 +73,8 @@ impl Fact {
             | Self::Claimed { .. }
             | Self::Limit(_)
             | Self::Rule(_)
+            | Self::Model(_)
+            | Self::Village { .. }
             | Self::Toggled { .. } => false,
         }
     }
@@ -135,6 +138,9 @@ impl Fact {
             // Read by `rebuild`.
             Self::Limit(_) => Vec::new(),
             Self::Rule(ref rule) => rule.store_stmts()?,
+            Self::Model(ref model) => model.store_stmts()?,
+            Self::Village { account, ref terms } => terms.store_stmts(db, &account)?,
+            Self::Complaint(ref outline) => outline.restore_stmts(db)?,
             Self::CoreLink(ref link) => link.store_stmts()?,
             Self::Membership { bank, is_listed } => {
                 let key = bank.to_be_bytes();

@@ -144,6 +144,13 @@ pub fn back_valued(
 }
 
 impl Booking {
+    /// The kind of the recovery record that holds a booking.
+    const FACT_KIND: u16 = 34;
+
+    pub fn from_fact(fact: &Fact) -> Option<Self> {
+        (fact.kind == Self::FACT_KIND).then(|| Self::try_from_slice(&fact.data).ok())?
+    }
+
     /// Returns what the customer owes after this step, for the journal to collect.
     pub fn receivable(&self, currency: Currency) -> Option<Receivable> {
         let PaymentStep { payment, account, number, after } = self.step?;
