@@ -19,7 +19,9 @@ use hundi_gateway_types::base::clock::Clock;
 use hundi_journal::input::Keys;
 use hundi_journal::rotation::AGED_AFTER;
 use hundi_ledger::id::{BankNumber, PublicKey, SealingKey};
+use hundi_ledger::limits::CERTIFICATES_PER_BANK_MAX;
 use hundi_ledger::record::certificate::Certificate;
+use hundi_ledger::record::network::Definition;
 use hundi_ledger::seal::{Sealer, SealingSecret};
 use hundi_ledger::sign::{SecretKey, Signer};
 use hundi_node_runtime::home::{CACHE_TAG, Home, HomeError};
@@ -249,10 +251,8 @@ fn draft_rotation(
         certificates::draft_next(all, network.definition(), key, now, overlap)
     };
     let mut all = Vec::from_iter(installed.iter().map(|it| Certificate::clone(it)));
-    let other = if role == Role::Issue { Role::Settle } else { Role::Issue };
-    let current = installed.iter().rev().zip(1..).find(|(it, _)| it.roles == other.bit());
-    if let Some((aged, AGED_AFTER..)) = current {
-        all.push(draft(&all, (other, aged.key))?);
+    if let Some(aged) = aged_key(&installed, role) {
+        all.push(draft(&all, aged)?);
     }
     // Draft the certificate with a placeholder key before generating the real one, so that a
     // validation error leaves no unused key behind.
@@ -264,6 +264,32 @@ fn draft_rotation(
     ))?;
     all.push(new);
     Ok(all.split_off(installed.len()))
+}
+
+/// Returns the other role and its key, if a rotation of `role` must certify that key again.
+fn aged_key(installed: &[Certified], role: Role) -> Option<(Role, PublicKey)> {
+    let other = if role == Role::Issue { Role::Settle } else { Role::Issue };
+    let (current, age) = installed.iter().rev().zip(1..).find(|(it, _)| it.roles == other.bit())?;
+    (age >= AGED_AFTER).then_some((other, current.key))
+}
+
+/// If a rotation of `role` would evict an issuing key's certificate from devices, returns the Unix
+/// time up to which that key can have signed.
+///
+/// # Errors
+/// Fails if the certificates cannot be read.
+pub fn evicted_until(home: &Home, role: Role) -> Result<Option<u64>, KeysError> {
+    let (network, installed) = (home.network()?, certificates::load_installed(home)?);
+    let added = 1 + usize::from(aged_key(&installed, role).is_some());
+    let held = installed.iter().rev().take(CERTIFICATES_PER_BANK_MAX);
+    let mut evicted = held.skip(CERTIFICATES_PER_BANK_MAX - added);
+    let evicted = evicted.find(|it| it.roles == Role::Issue.bit() && !it.is_retired());
+    let Definition { start, epoch_seconds, .. } = *network.definition();
+    Ok(evicted.map(|evicted| {
+        let bounds = installed.iter().flat_map(|it| it.honours.iter());
+        let epochs = bounds.filter(|it| it.certificate == evicted.number).map(|it| it.epoch_last);
+        u64::from(start) + u64::from(epochs.min().unwrap_or(u32::MAX)) * u64::from(epoch_seconds)
+    }))
 }
 
 /// Signs and installs the drafts or, if the root key is offline, writes their request.

@@ -3,9 +3,13 @@
 use super::run::SettingsArgs;
 use anyhow::anyhow;
 use clap::{Subcommand, ValueEnum};
+use hundi_gateway_runtime::config::settings::Settings;
 use hundi_gateway_runtime::keys::certificates::{self, Certified, CertifyError, Request, Role};
 use hundi_gateway_runtime::keys::{self, KeysError, Rotated};
+use hundi_gateway_runtime::recovery::rebuild;
+use hundi_gateway_types::dto::vouchers::Sheets;
 use hundi_ledger::record::certificate::{Certificate, ROLE_ISSUE, ROLE_SETTLE};
+use hundi_node::client::{Client, ClientError};
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::home::Home;
 use serde_json::{Value, json};
@@ -87,6 +91,7 @@ pub(super) fn execute(dir: &Path, command: KeyCommand) -> Result<Report, Failure
                 }
             };
             check_no_pending_retirement(&home)?;
+            check_no_vouchers_voided(&home, &settings, role)?;
             let rotated = keys::rotate(&home, &settings.access, role, *overlap);
             match rotated.map_err(certify_failure)? {
                 Rotated::Certified(certified) => Ok(install_report(&[certified])),
@@ -165,6 +170,28 @@ fn check_no_pending_retirement(home: &Home) -> Result<(), Failure> {
             path.display()
         ))),
     }
+}
+
+/// Refuses a rotation that would evict the certificate of unredeemed vouchers. Paper cannot be signed
+/// again.
+fn check_no_vouchers_voided(home: &Home, settings: &Settings, role: Role) -> Result<(), Failure> {
+    let Some(until) = keys::evicted_until(home, role).map_err(failure)? else { return Ok(()) };
+    let listed = Client::find(home).and_then(|it| it.get_all::<Sheets>("/v1/vouchers", "sheets"));
+    let open: Vec<(u32, u64)> = match listed {
+        Err(ClientError::Home(_) | ClientError::Unreachable { .. }) => {
+            let holds = rebuild::open_holds(home, settings).map_err(super::rebuild::failure)?;
+            holds.iter().filter_map(|it| Some((it.terms.number()?, it.terms.opened_at))).collect()
+        }
+        listed => listed?.sheets.iter().map(|it| (it.sheet, it.created_at)).collect(),
+    };
+    let voided = Vec::from_iter(open.iter().filter(|(_, made)| *made <= until));
+    let Some((sheet, _)) = voided.first() else { return Ok(()) };
+    Err(Failure::refused(anyhow!(
+        "devices would drop the certificate of voucher sheet {sheet} ({} affected in all): wait \
+         until `voucher list` no longer shows it, or void it with `voucher stop`. For a stolen key, \
+         use `key retire`",
+        voided.len()
+    )))
 }
 
 /// Formats a certificate request's keys and the steps for signing it with the offline root key.

@@ -256,6 +256,32 @@ fn one_role_rotates_without_limit() {
 }
 
 #[test]
+fn rotation_that_would_void_vouchers_is_refused() {
+    let parent = tempfile::tempdir().unwrap();
+    let dir = parent.path().join("bank");
+    let (home, process) = (crate::gateway::init(&dir), spawn(&dir));
+    let (_, account) = open(&connect(&dir), "Asha", 1, 50_000, 1);
+    let terms = value!({ "account": account, "count": 2, "each_minor": 10_000 });
+    let sheet = connect(&dir).ok("/v1/vouchers", &terms)["sheet"].to_string();
+    let printed = connect(&dir).ok(&format!("/v1/vouchers/{sheet}/print"), &value!({}));
+    assert_eq!(process.terminate().unwrap(), Some(0));
+    for role in [Role::Issue, Role::Settle].into_iter().cycle().take(13) {
+        keys::rotate(&home, &keys::Access::demo(), role, Duration::ZERO).unwrap();
+    }
+    // The sixteenth certificate is the last that devices keep beside the first.
+    let rotate = ["key", "rotate", "settle"];
+    json(&dir, &rotate);
+    fails(&dir, &rotate, 1, &sheet);
+    let _process = spawn(&dir);
+    fails(&dir, &rotate, 1, &sheet);
+    let (_, shop) = open(&connect(&dir), "Ravi", 2, 1, 1);
+    let voucher = value!({ "account": shop, "code": printed["vouchers"][0]["code"] });
+    connect(&dir).ok("/v1/vouchers/take", &voucher);
+    json(&dir, &["voucher", "stop", &sheet]);
+    json(&dir, &rotate);
+}
+
+#[test]
 fn pending_retirement_is_not_replaced_by_another_request() {
     let parent = tempfile::tempdir().unwrap();
     let (dir, root) = (parent.path().join("bank"), parent.path().join("root"));
