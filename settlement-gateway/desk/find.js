@@ -46,27 +46,34 @@ const SLIP = /^(?:slip\s+)?(?=\S*\p{Nd})([\p{L}\p{Nd}./-]{1,31})$/iu;
 export function useMoved(text) {
   const number = text.replace(/[\s-]/g, "").toLowerCase();
   const digits = /^[0-9a-f]+$/.test(number) ? number.length : 0;
-  const paid = useData(digits === MOVED ? at(["operations", number]) : null).data;
-  const deed = useData(digits === MOVED ? at(["change-requests", number]) : null).data;
   const [, slip] = text.trim().match(SLIP) ?? [];
-  const bySlip = useData(slip ? at(["change-requests"], { slip, limit: OFFERED }) : null).data?.deeds.filter(hasMoved) ?? [];
+  const paths = [digits === MOVED && at(["operations", number]), digits === MOVED && at(["change-requests", number]), slip && at(["change-requests"], { slip, limit: OFFERED })];
+  const answers = [useData(paths[0]), useData(paths[1]), useData(paths[2])];
+  const [paid, deed, slips] = answers.map((it) => it.data);
+  const bySlip = slips?.deeds.filter(hasMoved) ?? [];
+  const isComplete = answers.every((it, index) => !paths[index] || it.data || it.problem);
   // Of what the bank has not heard of yet the payment's page says so.
-  if (paid || digits === 2 * MOVED) return [{ place: ["payments", number], what: say("payment"), sum: paid && money(paid.amount_minor, paid.currency), whom: paid?.to_name }];
-  return (deed ? [deed] : bySlip).map((it) => {
+  if (paid || digits === 2 * MOVED) return { isComplete, moved: [{ place: ["payments", number], what: say("payment"), sum: paid && money(paid.amount_minor, paid.currency), whom: paid?.to_name }] };
+  const moved = (deed ? [deed] : bySlip).map((it) => {
     const { kind, parts } = understand(it);
     const [minor, currency] = [parts.amount_minor, it.currency ?? parts.currency];
     return { place: ["deeds", it.id], what: say(has(`deed-${kind}`) ? `deed-${kind}` : "the-deed"), sum: minor > 0 && money(minor, currency), whom: it.name, slip: !deed && say("slip-number", parts) };
   });
+  return { isComplete, moved };
 }
 
 /** A field with the customers that fit below it. `pick` gets an account; `submit` what was typed, when nobody was picked: then payments are found, too. */
 export function Find({ id, label, hint, pick, submit }) {
   const [text, setText] = useState("");
   const [isOpen, setOpen] = useState(false);
+  const [entered, setEntered] = useState(null);
   const [list, field, last] = [useRef(), useRef(), useRef()];
   // Whoever goes to another screen looks for nobody any more.
   useEffect(() => {
-    const close = () => setOpen(false);
+    const close = () => {
+      setOpen(false);
+      setEntered(null);
+    };
     addEventListener("hashchange", close);
     return () => removeEventListener("hashchange", close);
   }, []);
@@ -75,7 +82,7 @@ export function Find({ id, label, hint, pick, submit }) {
   // Those that fitted before stay until the others are there.
   last.current = wanted ? (asked.data ?? last.current) : null;
   const found = last.current?.accounts ?? [];
-  const moved = useMoved(submit ? wanted : "");
+  const { moved, isComplete } = useMoved(submit ? wanted : "");
   const show = ({ place }) => {
     setOpen(false);
     setText("");
@@ -101,8 +108,15 @@ export function Find({ id, label, hint, pick, submit }) {
   const send = (event) => {
     if (event.key !== "Enter") return;
     event.preventDefault();
-    if (!text.trim()) return;
-    const isKnown = wanted === text.trim() && asked.data;
+    if (text.trim()) setEntered(text.trim());
+  };
+  // Enter waits for the answers to what was typed, so that its effect does not depend on the typist's speed.
+  useEffect(() => {
+    if (entered === null) return;
+    if (entered !== text.trim()) return setEntered(null);
+    if (entered !== wanted || !isComplete || !(asked.data || asked.problem)) return;
+    setEntered(null);
+    const isKnown = asked.data;
     // An account has the number of the deed that opened it: whoever types that wants the customer.
     if (isKnown && found.length === 1 && !found[0].similar && !moved.some((it) => it.slip)) choose(found[0]);
     else if (isKnown && found.length === 0 && moved.length === 1) show(moved[0]);
@@ -110,7 +124,7 @@ export function Find({ id, label, hint, pick, submit }) {
       setOpen(false);
       submit(text.trim());
     }
-  };
+  });
   const count = found.length + moved.length;
   const isNobody = count === 0 && asked.data;
   const summary = isNobody ? say("nobody-found", { text: wanted }) : say(submit && last.current?.next ? "found-more" : "found", { count });

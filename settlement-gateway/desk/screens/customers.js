@@ -14,7 +14,7 @@ const LIMIT = 50;
 export function Customers({ place }) {
   const { search, after } = place.query;
   const asked = useData(at(["accounts"], { search, similar: search && true, after, limit: LIMIT }));
-  const moved = useMoved(search ?? "");
+  const { moved } = useMoved(search ?? "");
   const columns = [
     { name: say("field-name"), kind: "main", show: (it) => it.name },
     { name: say("field-phone"), show: (it) => html`<span class="sum">${it.phone ?? it.details?.phone ?? it.details?.email}</span>` },

@@ -469,6 +469,11 @@ fn search_finds_customer_by_id_and_deposit_by_slip_number() {
             search(ENTER);
             is_at(&format!("customers/{account}"));
         }
+        // Enter may come before the answer, as after pasting.
+        clerk.run("location.hash = '#/today'").unwrap();
+        clerk.sees("Your tasks").unwrap();
+        search(&format!("{account}{ENTER}"));
+        is_at(&format!("customers/{account}"));
         // The search in the customer list also matches the account ID.
         clerk.run(&format!("location.hash = '#/customers?search={account}'")).unwrap();
         click_link(&clerk, "Binu");
