@@ -1,31 +1,64 @@
-// What `hundi-gateway doctor` has found. Each role sees what it can fix here; admins and auditors also see what the operator must.
+// What `hundi-gateway doctor` has found: what staff can fix here, and apart from that, what only the operator can.
 
 import { html } from "/page/vendor/preact.js";
-import { at } from "/desk/address.js";
+import { at, to } from "/desk/address.js";
 import { useData } from "/desk/data.js";
+import { Do } from "/desk/parts.js";
 import { withLocalTimes } from "/desk/restore.js";
-import { whoIsHere } from "/desk/role.js";
-import { number, say, sentence } from "/desk/words.js";
+import { onlyReads, savesAll, whoIsHere } from "/desk/role.js";
+import { shortDay } from "/desk/when.js";
+import { money, say, sayMany, sentence } from "/desk/words.js";
 
 /** @typedef {{ check: string, problem: string, fix: string, role?: string, action?: string }} Finding */
 
 const REFRESH_MS = 60_000;
+/** An amount as the gateway writes it, with all its decimals. */
+const AMOUNT = /(\d+)\.?(\d*) ([A-Z]{3})\b/;
 
-/** @param {string} text Backticks enclose commands and settings. */
-const format = (text) => withLocalTimes(text).split("`").map((part, index) => (index % 2 ? html`<code>${part}</code>` : part));
+/** @type {Record<string, (problem: string) => [label: string, href: string]>} Where staff fix each check's findings. */
+const PLACES = {
+  books: () => ["deed-days-close", to(["books", "days"], {})],
+  fraud_rules: () => ["choose-rules", to(["rules"], {})],
+  pool: (problem) => ["deed-provision", to(["do", "provision"], { currency: problem.match(AMOUNT)?.[3] })],
+};
+
+/** @returns {Finding[]} */
+const useFindings = () => useData(at(["status"]), REFRESH_MS).data?.findings ?? [];
+
+/** The findings that the user can fix here. An auditor gets those of all staff. */
+export function useStaffFindings() {
+  /** @type {{ role?: string }} */
+  const { role } = whoIsHere();
+  return useFindings().filter((it) => it.role && [it.role, "admin", "auditor"].includes(role ?? ""));
+}
+
+/** @param {string} text */
+const forStaff = (text) => sentence(text
+  .replace(/\d{4}-\d\d-\d\d/g, shortDay)
+  .replace(AMOUNT, (_, major, minor, currency) => money(Number(major + minor), currency)));
+
+/** @param {string} text Backticks enclose commands and settings. A URL keeps its case. */
+const forOperator = (text) => withLocalTimes(/^\w+:\/\//.test(text) ? text : sentence(text))
+  .split("`").map((part, index) => (index % 2 ? html`<code>${part}</code>` : part));
+
+/** @param {Finding} finding */
+function staffLine({ check, problem, role, action }) {
+  const [label, href] = PLACES[check]?.(problem) ?? [];
+  return html`<li><p>${forStaff(problem)}</p>
+    <p class="soft small">${onlyReads() && html`<strong>${say("finding-for-role", { role: say(`role-${role}`, {}) })}</strong> `}${sentence(action)}</p>
+    ${href && !onlyReads() && html`<p class="buttons"><${Do} href=${href}>${say(label, {})}</${Do}></p>`}</li>`;
+}
+
+/** @param {Finding} finding */
+const operatorLine = ({ problem, fix }) => html`<li><p>${forOperator(problem)}</p><p class="soft small">${forOperator(fix)}</p></li>`;
 
 /** Nothing while the bank is safe. */
 export function Findings() {
-  /** @type {{ role?: string }} */
-  const { role } = whoIsHere();
-  /** @type {Finding[]} */
-  const all = useData(at(["status"]), REFRESH_MS).data?.findings ?? [];
-  const findings = all.filter((it) => role === "admin" || role === "auditor" || it.role === role);
-  /** @param {Finding} finding */
-  const line = ({ problem, fix, role, action }) => html`<li><p>${format(sentence(problem))}</p>
-    <p class="soft small"><strong>${role ? say("finding-for-role", { role: say(`role-${role}`) }) : say("finding-for-operator")}</strong>
-      ${" "}${format(sentence(action ?? fix))}</p></li>`;
-  return findings.length > 0 && html`<details class="card findings" open=${role !== "auditor" && findings.some((it) => it.role)}>
-    <summary class="due">${say("doctor-findings", { count: number(findings.length) })}</summary>
-    <ul>${[...findings.filter((it) => it.role), ...findings.filter((it) => !it.role)].map(line)}</ul></details>`;
+  const [own, others] = [useStaffFindings(), useFindings().filter((it) => !it.role && savesAll())];
+  return html`${own.length > 0 && html`<section class="card findings" aria-labelledby="findings">
+      <h2 id="findings" class="due">${sayMany("findings", own.length)}</h2>
+      <ul>${own.map(staffLine)}</ul><p class="soft small">${say("findings-rechecked", {})}</p></section>`}
+    ${others.length > 0 && html`<details class="card findings">
+      <summary class="due">${sayMany("findings-for-operator", others.length)}</summary>
+      <p class="soft small">${say("about-operator-findings", {})}</p><ul>${others.map(operatorLine)}</ul></details>`}`;
 }

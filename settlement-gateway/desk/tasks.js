@@ -2,6 +2,7 @@
 
 import { at, to } from "/desk/address.js";
 import { useData } from "/desk/data.js";
+import { useStaffFindings } from "/desk/findings.js";
 import { useInterbankTasks } from "/desk/interbank/state.js";
 import { useRailTasks } from "/desk/rails/state.js";
 import { useRestoreTasks } from "/desk/restore.js";
@@ -60,6 +61,7 @@ export function useTasks(me) {
   if (status.data) setTime(status.data.time + (Date.now() - status.at) / 1000);
   const tasks = [
     { name: "restore", screen: "today", href: to(["today"]), count: useRestoreTasks().total },
+    { name: "findings", screen: "today", href: to(["today"]), count: useStaffFindings().length },
     ...useRailTasks(),
     ...useInterbankTasks(),
     { name: "unseen", screen: "deeds", href: unseen?.length === 1 ? to(["deeds", unseen[0].id]) : to(["deeds"], { unseen: true }), count: unseen?.length },

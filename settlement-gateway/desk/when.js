@@ -51,6 +51,9 @@ const ofDay = (date, parts) =>
 export const shortDay = (date) =>
   ofDay(date, { day: "numeric", month: "short", ...(date.slice(0, 4) !== today().slice(0, 4) && { year: "numeric" }) });
 
+/** 21 Dec, in any year. */
+export const dayAndMonth = (date) => ofDay(date, { day: "numeric", month: "short" });
+
 /** 12 Mar 1980, or the year alone. */
 export const birthday = (born) => (born.length > 4 ? ofDay(born, { day: "numeric", month: "short", year: "numeric" }) : born);
 

@@ -10,7 +10,7 @@ import { Findings } from "/desk/findings.js";
 import { Health } from "/desk/health.js";
 import { Title, given } from "/desk/parts.js";
 import { RestoreTasks } from "/desk/restore.js";
-import { clock, longDay, now, shortDay, today, weekday } from "/desk/when.js";
+import { clock, dayAndMonth, longDay, now, today, weekday } from "/desk/when.js";
 import { about, money, number, say, sayMany } from "/desk/words.js";
 
 /** The day goes on; the days before it hardly change. */
@@ -56,7 +56,7 @@ export function currenciesOf(days, place) {
 
 /** Days as the columns of a chart. */
 export const byDay = (days) => days.map((day, place) => ({
-  day, name: weekday(day.date), tick: (days.length - 1 - place) % 7 === 0 ? shortDay(day.date) : "", isNow: day.date === today(), href: to(["journal"], { from: day.date }),
+  day, name: weekday(day.date), tick: (days.length - 1 - place) % 7 === 0 ? dayAndMonth(day.date) : "", isNow: day.date === today(), href: to(["journal"], { from: day.date }),
 }));
 
 export function Today({ place, tasks }) {

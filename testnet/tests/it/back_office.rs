@@ -1,6 +1,7 @@
 //! Browser tests of the back office: finding a customer's payment, closing a double-spend review
 //! with maker-checker approval, closing a month, and the forms that match CLI commands.
 
+mod findings;
 mod interbank;
 mod late_payments;
 mod operations;
