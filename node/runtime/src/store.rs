@@ -7,13 +7,13 @@
 //! `docs/decisions/0001-store-records-in-segments.md`.
 
 pub mod barrier;
-mod buffered;
 mod check;
 mod codec;
 mod compact;
 mod error;
 mod index;
 mod limits;
+mod memtable;
 mod open;
 mod read;
 mod replay;
@@ -39,12 +39,13 @@ pub use limits::{
 };
 pub use open::{Damage, IndexState, OpenReport};
 
-use buffered::BufferedSled;
+use barrier::BarrierError;
 use codec::{
     FRAME_CLOSING_BYTES, FRAME_OPENING_BYTES, FrameBuilder, Header, Kind, Record, record_bytes,
 };
 use error::Failure;
-use index::{Draft, IndexError, Item, Meta};
+use index::{IndexError, Location, Meta, SegmentUsage, page_key};
+use memtable::{Changes, Index};
 use segment::Segment;
 
 /// Maximum attempts of one read that races with compaction. Each retry means that a whole segment
@@ -56,7 +57,8 @@ const READ_ATTEMPTS_MAX: u32 = 16;
 const INDEX_SYNC_INTERVAL: Duration = Duration::from_secs(30);
 /// How far a deferred index may fall behind its segments, which a start after a crash must replay.
 const REPLAY_BYTES_MAX: u64 = 8 * 1024 * 1024;
-const BUFFERED_PAGES_MAX: usize = 4_096;
+/// The most keys in a deferred index's memtable, which then takes about 5 MB.
+const MEMTABLE_KEYS_MAX: usize = 32_768;
 
 /// One change to the store.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -98,7 +100,7 @@ pub enum Phase {
     Begun,
     /// The batch's frame is durable in its segment.
     SegmentDurable,
-    /// The index update has been applied or buffered, but not yet fsynced.
+    /// The index update is in the pages or the memtable, but not yet fsynced.
     IndexWritten,
     /// The batch is fully durable, and the commit is about to return.
     Durable,
@@ -188,7 +190,7 @@ pub struct Store {
     dir: PathBuf,
     segments_dir: PathBuf,
     options: StoreOptions,
-    index: BufferedSled,
+    index: Index,
     segments: RwLock<BTreeMap<u64, Arc<Segment>>>,
     writer: Mutex<Writer>,
     /// Lock file, held while the store is open and released on drop.
@@ -199,15 +201,12 @@ pub struct Store {
 struct Writer {
     head: Arc<Segment>,
     meta: Meta,
-    /// Live bytes per segment.
-    used: BTreeMap<u64, u64>,
-    /// Live bytes that are tombstones, over all segments.
-    delete_bytes: u64,
+    /// Like `meta`'s totals, this lacks the changes in the memtable.
+    usage: SegmentUsage,
     poisoned: bool,
     compaction: compact::Progress,
     /// When the index was last synced, if its syncs are deferred.
     index_synced_at: Option<Instant>,
-    page_cache: index::PageCache,
 }
 
 impl Store {
@@ -237,17 +236,21 @@ impl Store {
         }
         check_limit("batch", bytes, BATCH_BYTES_MAX)?;
         let mut writer = self.writer()?;
-        self.append(&mut writer, bytes, |builder, draft, segment| {
+        self.append(&mut writer, bytes, |builder, changes, segment| {
             for write in batch {
                 let (kind, subject, key, value) = write.parts();
-                let record = Record { kind, subject, key, value };
-                if kind == Kind::Put {
-                    let offset = builder.push(&record);
-                    draft.put(subject, key, segment, offset, value.len())?;
-                } else if draft.is_live(subject, key)? {
-                    let offset = builder.push(&record);
-                    draft.delete(subject, key, segment, offset)?;
-                }
+                let (record, at) = (Record { kind, subject, key, value }, page_key(subject, key));
+                let item = if kind == Kind::Put {
+                    Location::of_value(segment, builder.push(&record), value.len())
+                } else {
+                    let old = match changes.get(&at) {
+                        Some(old) => old.filter(Location::is_live),
+                        None => self.index.get(subject, key)?,
+                    };
+                    let Some(old) = old else { continue };
+                    old.deleted_at(segment, builder.push(&record))
+                };
+                changes.insert(at, Some(item));
             }
             Ok(())
         })
@@ -294,18 +297,14 @@ impl Store {
     /// Returns the value of a key, if it has one.
     pub fn get(&self, subject: &[u8], key: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {
         for _ in 0..READ_ATTEMPTS_MAX {
-            let item = index::find_item(&self.index, subject, key);
-            let Some(item) = &item.map_err(|error| self.index_error(error))? else {
-                return Ok(None);
-            };
-            if item.deleted.is_some() {
-                return Ok(None);
-            }
+            let item = self.index.get(subject, key).map_err(|error| self.index_error(error))?;
+            let Some(item) = &item else { return Ok(None) };
             // Compaction may have moved the record since the index lookup; retry to get its new
             // location.
             let Some(segment) = self.segment(item.segment) else { continue };
-            let bytes = segment.read(item.offset, index::item_bytes(subject, item) as usize)?;
-            let record = bytes.as_ref().and_then(|bytes| read_item(&segment, subject, item, bytes));
+            let bytes = segment.read(item.offset, item.bytes(subject, key) as usize)?;
+            let record =
+                bytes.as_ref().and_then(|bytes| read_item(&segment, (subject, key), item, bytes));
             let Some(value) = record.and_then(|record| self.value_of(&record)) else {
                 return Err(ReadError::Corrupt { path: segment.path.clone(), offset: item.offset });
             };
@@ -314,47 +313,23 @@ impl Store {
         Err(ReadError::IndexCorrupt { path: self.index.dir().to_path_buf() })
     }
 
-    /// Returns a subject's live keys in ascending order.
-    pub fn keys(&self, subject: &[u8]) -> Result<Vec<Vec<u8>>, ReadError> {
-        let mut keys = Vec::new();
-        for page in index::pages(&self.index, Some(subject)) {
-            let (_, page, _) = page.map_err(|error| self.index_error(error))?;
-            keys.extend(
-                page.items.into_iter().filter(|item| item.deleted.is_none()).map(|item| item.key),
-            );
-        }
-        Ok(keys)
-    }
-
-    /// Returns the subjects that have a live key, ordered by length and then by content.
-    pub fn subjects(&self) -> impl Iterator<Item = Result<Vec<u8>, ReadError>> + '_ {
-        let mut last: Option<Vec<u8>> = None;
-        index::pages(&self.index, None).filter_map(move |page| {
-            let (page_key, page, _) = match page {
-                Ok(page) => page,
-                Err(error) => return Some(Err(self.index_error(error))),
-            };
-            let subject = index::page_subject(&page_key)?;
-            let live = page.items.iter().any(|item| item.deleted.is_none());
-            if !live || last.as_deref() == Some(subject) {
-                return None;
-            }
-            last = Some(subject.to_vec());
-            last.clone().map(Ok)
-        })
+    /// Brings a deferred index's totals up to date, so that [`Store::compact_if_needed`] knows of
+    /// all obsolete data. Otherwise it learns of it when the index is next synced.
+    pub fn flush_index(&self) -> Result<(), CommitError> {
+        self.flush(&mut *self.writer()?)
     }
 
     /// Returns size statistics.
     pub fn stats(&self) -> Result<StoreStats, ReadError> {
-        let writer = self.writer.lock().unwrap_or_else(PoisonError::into_inner);
+        let writer = self.flushed_writer()?;
         let segments = self.segments.read().unwrap_or_else(PoisonError::into_inner);
         let index_bytes =
-            self.index.written().size_on_disk().map_err(|error| self.index_error(error.into()))?;
+            self.index.pages().size_on_disk().map_err(|error| self.index_error(error.into()))?;
         Ok(StoreStats {
             items: writer.meta.items,
             segments: segments.len() as u64,
             segment_bytes: segments.values().map(|segment| segment.length()).sum(),
-            used_bytes: writer.used.values().sum(),
+            used_bytes: writer.usage.used.values().sum(),
             index_bytes,
             next_sequence: writer.meta.next_sequence,
         })
@@ -388,13 +363,21 @@ impl Store {
         }
     }
 
+    /// Takes the write lock for a reader that needs the index's pages and totals to be complete.
+    fn flushed_writer(&self) -> Result<MutexGuard<'_, Writer>, ReadError> {
+        let mut guard = self.writer.lock().unwrap_or_else(PoisonError::into_inner);
+        let Writer { meta, usage, poisoned, .. } = &mut *guard;
+        let flushed = self.index.flush(meta, usage).inspect_err(|_| *poisoned = true);
+        flushed.map(|()| guard).map_err(|error| self.index_error(error))
+    }
+
     /// Appends one frame, filled by `build`, and returns once it is durable. All records are
     /// written through this method.
     fn append(
         &self,
         writer: &mut Writer,
         bytes_max: usize,
-        build: impl FnOnce(&mut FrameBuilder, &mut Draft<'_>, u64) -> Result<(), IndexError>,
+        build: impl FnOnce(&mut FrameBuilder, &mut Changes, u64) -> Result<(), IndexError>,
     ) -> Result<(), CommitError> {
         if writer.head.length() > writer.head.start()
             && writer.head.length() + bytes_max as u64 > self.options.segment_bytes
@@ -403,23 +386,17 @@ impl Store {
         }
         let head = Arc::clone(&writer.head);
         let mut builder = FrameBuilder::new(head.header.key, head.length(), bytes_max);
-        let mut draft = Draft::new(&self.index);
-        draft.cache = std::mem::take(&mut writer.page_cache);
-        build(&mut builder, &mut draft, head.id()).map_err(|error| self.index_error(error))?;
-        if builder.is_empty() && !draft.is_changed() {
+        let mut changes = Changes::new();
+        build(&mut builder, &mut changes, head.id()).map_err(|error| self.index_error(error))?;
+        if builder.is_empty() {
+            // At most, obsolete tombstones leave the index.
+            self.index.add(changes);
             return Ok(());
         }
         let sequence = writer.meta.next_sequence;
         // From here on, a failure leaves the disk in an unknown state and poisons the store: a
         // later fsync could succeed even though the kernel discarded this write's pages.
         writer.poisoned = true;
-        if builder.is_empty() {
-            // No frame to write: the only change is the removal of obsolete tombstones from the
-            // index.
-            self.write_index(writer, draft, writer.meta, sequence)?;
-            writer.poisoned = false;
-            return Ok(());
-        }
         self.observe(sequence, Phase::Begun);
         head.append(&builder.finish(sequence), self.options.barrier)?;
         self.observe(sequence, Phase::SegmentDurable);
@@ -429,43 +406,33 @@ impl Store {
             next_sequence: sequence + 1,
             ..writer.meta
         };
-        self.write_index(writer, draft, next, sequence)?;
-        writer.poisoned = false;
-        self.observe(sequence, Phase::Durable);
-        Ok(())
-    }
-
-    /// Applies the draft's index changes, fsyncs them when due, and updates the usage counters.
-    fn write_index(
-        &self,
-        writer: &mut Writer,
-        mut draft: Draft<'_>,
-        meta: Meta,
-        sequence: u64,
-    ) -> Result<(), CommitError> {
-        let (batch, meta) = draft.finish(meta);
-        let buffered = self.index.apply(batch);
         let span = |meta: &Meta| (meta.segment, meta.offset / REPLAY_BYTES_MAX);
-        let is_due = writer.index_synced_at.is_none_or(|at| at.elapsed() >= INDEX_SYNC_INTERVAL)
-            || span(&meta) != span(&writer.meta)
-            || buffered > BUFFERED_PAGES_MAX;
+        let is_due = self.index.add(changes) > MEMTABLE_KEYS_MAX
+            || writer.index_synced_at.is_none_or(|at| at.elapsed() >= INDEX_SYNC_INTERVAL)
+            || span(&next) != span(&writer.meta);
+        writer.meta = next;
         if is_due {
-            self.index.write()?;
+            self.flush(writer)?;
         }
         self.observe(sequence, Phase::IndexWritten);
         if is_due {
             self.sync_index(writer)?;
         }
-        (writer.meta, writer.page_cache) = (meta, draft.cache);
-        writer.delete_bytes = writer.delete_bytes.saturating_add_signed(draft.deletes_delta);
-        for (segment, delta) in draft.used_delta {
-            let used = writer.used.entry(segment).or_default();
-            *used = used.saturating_add_signed(delta);
-        }
+        writer.poisoned = false;
+        self.observe(sequence, Phase::Durable);
         Ok(())
     }
 
+    /// Moves the memtable to the index's pages, without a sync.
+    fn flush(&self, writer: &mut Writer) -> Result<(), CommitError> {
+        self.index.flush(&mut writer.meta, &mut writer.usage).map_err(|error| {
+            writer.poisoned = true;
+            BarrierError::Sled { path: self.index.dir().to_path_buf(), source: error.into() }.into()
+        })
+    }
+
     fn sync_index(&self, writer: &mut Writer) -> Result<(), CommitError> {
+        self.flush(writer)?;
         self.index.wait().inspect_err(|_| writer.poisoned = true)?;
         writer.index_synced_at = writer.index_synced_at.map(|_| Instant::now());
         Ok(())
@@ -503,9 +470,9 @@ impl Store {
 
 impl Drop for Store {
     fn drop(&mut self) {
-        if self.writer.get_mut().is_ok_and(|it| it.index_synced_at.is_some() && !it.poisoned) {
+        if let Some(mut writer) = self.writer().ok().filter(|it| it.index_synced_at.is_some()) {
             // After a failure, the next start replays the index.
-            drop(self.index.wait());
+            drop(self.sync_index(&mut writer));
         }
     }
 }
@@ -523,15 +490,13 @@ fn check_limit(what: &'static str, bytes: usize, limit: usize) -> Result<(), Com
     Ok(())
 }
 
-/// Decodes an index item's record. Returns `None` unless the checksum, kind, subject and key all
-/// match.
+/// Decodes a value's record. Returns `None` unless the checksum, kind, subject and key all match.
 fn read_item<'a>(
     segment: &Segment,
-    subject: &[u8],
-    item: &Item,
+    (subject, key): (&[u8], &[u8]),
+    item: &Location,
     bytes: &'a [u8],
 ) -> Option<Record<'a>> {
     let record = Record::decode(&segment.header.key, item.offset, bytes)?;
-    let kind = if item.deleted.is_some() { Kind::Delete } else { Kind::Put };
-    (record.kind == kind && record.subject == subject && record.key == item.key).then_some(record)
+    (record.kind == Kind::Put && record.subject == subject && record.key == key).then_some(record)
 }

@@ -368,8 +368,18 @@ fn crash_recovery_ignores_fake_log_frame_inside_stored_value() {
 
 #[test]
 fn compaction_bounds_disk_usage_without_data_loss() {
+    compacts_without_loss(|_| ());
+}
+
+#[test]
+fn compaction_keeps_the_changes_of_a_deferred_index() {
+    compacts_without_loss(Store::defer_index_syncs);
+}
+
+fn compacts_without_loss(prepare: fn(&Store)) {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = open(dir.path());
+    prepare(&store);
     // Mix permanent keys with many that are overwritten, deleted and recreated.
     let mut largest = 0;
     for round in 0..400u32 {
@@ -415,9 +425,29 @@ fn tombstones_do_not_accumulate_while_old_segment_stays_live() {
 }
 
 #[test]
+fn commit_between_compaction_steps_is_not_overwritten_by_a_copy() {
+    let dir = tempfile::tempdir().unwrap();
+    let options = StoreOptions { segment_bytes: 3 << 20, ..options() };
+    let (store, _) = Store::open(dir.path(), options).unwrap();
+    store.defer_index_syncs();
+    for round in 0..60u8 {
+        let kept = put(b"kept", &[round], &[round]);
+        store.commit(&[kept, put(b"passing", b"", &[round; 60_000])]).unwrap();
+    }
+    assert!(store.compact(0).unwrap().more);
+    store.commit(&[put(b"kept", &[40], b"newer"), delete(b"kept", &[41])]).unwrap();
+    let expected = contents(&store);
+    assert!(store.compact(u64::MAX).unwrap().freed_bytes > 2 << 20);
+    assert_eq!(contents(&store), expected);
+    assert_eq!(store.get(b"kept", &[40]).unwrap().unwrap(), b"newer");
+    assert_eq!(store.check().unwrap().findings, []);
+}
+
+#[test]
 fn concurrent_reads_find_all_keys_during_compaction() {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = open(dir.path());
+    store.defer_index_syncs();
     let fixed: Vec<_> = (0..30u8).map(|n| put(b"fixed", &[n], &[n; 500])).collect();
     store.commit(&fixed).unwrap();
     let done = std::sync::atomic::AtomicBool::new(false);
@@ -430,7 +460,7 @@ fn concurrent_reads_find_all_keys_during_compaction() {
                 }
                 let mut found = 0;
                 store.for_each(|subject, _, _| found += u32::from(subject == b"fixed")).unwrap();
-                assert_eq!(found, 30);
+                assert_eq!((found, store.values(b"fixed").unwrap().len()), (30, 30));
                 reads += 1;
             }
         };

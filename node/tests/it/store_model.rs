@@ -17,6 +17,8 @@ const TORN_BATCH_BYTES: u64 = 175;
 enum Action {
     Commit(Vec<Write>),
     Compact(u64),
+    /// Checks the whole store, which also flushes its memtable.
+    Check,
     Reopen,
     LoseIndex,
     /// Truncates the last batch to this many 256ths of its size, simulating power loss during the
@@ -41,6 +43,7 @@ fn action_strategy() -> impl Strategy<Value = Action> {
     prop_oneof![
         10 => prop::collection::vec(write_strategy(), 0..8).prop_map(Action::Commit),
         3 => (0u64..100_000).prop_map(Action::Compact),
+        2 => Just(Action::Check),
         2 => Just(Action::Reopen),
         1 => Just(Action::LoseIndex),
         1 => any::<u8>().prop_map(Action::Tear),
@@ -68,15 +71,23 @@ fn cut(path: &Path, length: u64) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(40))]
+    #![proptest_config(ProptestConfig::with_cases(60))]
 
     #[test]
-    fn store_behaves_like_in_memory_map_under_random_operations(actions in prop::collection::vec(action_strategy(), 1..50)) {
+    fn store_behaves_like_in_memory_map_under_random_operations(
+        actions in prop::collection::vec(action_strategy(), 1..50),
+        defers_index in any::<bool>(),
+    ) {
         let dir = tempfile::tempdir().unwrap();
         let mut store = Store::open(dir.path(), options()).unwrap().0;
         let mut model = Contents::new();
         for action in actions {
+            if defers_index {
+                store.defer_index_syncs();
+            }
+            let is_checked = !defers_index || matches!(action, Action::Check);
             match action {
+                Action::Check => {}
                 Action::Commit(batch) => {
                     store.commit(&batch).unwrap();
                     apply(&mut model, batch);
@@ -111,8 +122,10 @@ proptest! {
                 }
             }
             prop_assert_eq!(&contents(&store), &model);
-            let report = store.check().unwrap();
-            prop_assert_eq!((report.findings, report.items), (vec![], model.len() as u64));
+            if is_checked {
+                let report = store.check().unwrap();
+                prop_assert_eq!((report.findings, report.items), (vec![], model.len() as u64));
+            }
         }
         for ((subject, key), value) in &model {
             prop_assert_eq!(store.get(subject, key).unwrap(), Some(value.clone()));
@@ -135,6 +148,7 @@ proptest! {
             visited.sort();
             prop_assert_eq!(visited, values);
         }
+        prop_assert_eq!(store.check().unwrap().findings, []);
     }
 }
 

@@ -7,7 +7,7 @@ use std::sync::PoisonError;
 use super::Store;
 use super::codec::{Kind, Record};
 use super::error::ReadError;
-use super::index::{self, IndexError};
+use super::index::{self, IndexError, Location};
 use super::limits::FINDINGS_MAX;
 use super::segment::{Segment, Step};
 
@@ -52,7 +52,7 @@ impl Store {
     /// Verifies all segments and cross-checks them against the index. Blocks commits while it runs,
     /// but not reads.
     pub fn check(&self) -> Result<CheckReport, ReadError> {
-        let writer = self.writer.lock().unwrap_or_else(PoisonError::into_inner);
+        let writer = self.flushed_writer()?;
         let mut report = CheckReport::default();
         let segments = self.segments.read().unwrap_or_else(PoisonError::into_inner).clone();
         for segment in segments.values() {
@@ -62,16 +62,13 @@ impl Store {
         }
         // In an intact store, the scan above found each item exactly once, at its indexed location.
         let (mut items, mut fingerprint) = (0u64, 0u64);
-        for page in index::pages(&self.index, None) {
-            let page = match page {
-                Err(IndexError::Damaged) => {
-                    report.add_finding(self.index.dir(), 0, "a page of the index is damaged");
-                    continue;
-                }
-                other => other.map_err(|error| self.index_error(error))?,
-            };
-            items += page.1.items.iter().filter(|item| item.deleted.is_none()).count() as u64;
-            fingerprint = fingerprint.wrapping_add(page.2);
+        for row in self.index.pages().scan_prefix([index::PAGE_PREFIX]) {
+            let (at, bytes) = row.map_err(|error| self.index_error(error.into()))?;
+            let count = |_: &[u8], _: &[u8], item: Location| items += u64::from(item.is_live());
+            match index::each_item_of_page(&at, &bytes, count) {
+                Ok(tag) => fingerprint = fingerprint.wrapping_add(tag),
+                Err(_) => report.add_finding(self.index.dir(), 0, "a page of the index is damaged"),
+            }
         }
         if items != report.items {
             report.add_finding(
@@ -132,12 +129,12 @@ impl Store {
         if record.kind != Kind::Put {
             return Ok(());
         }
-        let page = match index::find_page(&self.index, record.subject, record.key) {
+        let found = match index::find(self.index.pages(), record.subject, record.key) {
             // The damaged page is reported once, by the index scan in `check`.
             Err(IndexError::Damaged) => return Ok(()),
             other => other.map_err(|error| self.index_error(error))?,
         };
-        match page.as_ref().and_then(|(_, page, _)| page.find(record.key)) {
+        match found {
             None => report.add_finding(&segment.path, offset, "this key is missing from the index"),
             Some(item) if (item.segment, item.offset) < (segment.id(), offset) => {
                 report.add_finding(

@@ -8,7 +8,8 @@ use std::sync::{Arc, PoisonError};
 
 use super::codec::{FRAME_CLOSING_BYTES, FRAME_OPENING_BYTES, Kind, Record, record_bytes};
 use super::error::ReadError;
-use super::index::{self, Draft};
+use super::index::{self, Draft, Location, PAGE_PREFIX, page_key};
+use super::memtable::Changes;
 use super::segment::{Segment, Step};
 use super::{CommitError, Store, Writer};
 
@@ -38,6 +39,7 @@ pub(super) struct Progress {
 }
 
 struct LiveRecord {
+    item: Location,
     kind: Kind,
     subject: Vec<u8>,
     key: Vec<u8>,
@@ -46,7 +48,8 @@ struct LiveRecord {
 
 impl Writer {
     fn needs_sweep(&self) -> bool {
-        !self.compaction.swept && self.delete_bytes > self.used.values().sum::<u64>() / 8
+        !self.compaction.swept
+            && self.usage.delete_bytes > self.usage.used.values().sum::<u64>() / 8
     }
 }
 
@@ -58,6 +61,9 @@ impl Store {
         let mut report = CompactReport::default();
         loop {
             let mut writer = self.writer()?;
+            if writer.compaction.cursor.is_none() {
+                self.flush(&mut writer)?;
+            }
             let Some(cursor) = writer.compaction.cursor.or_else(|| self.choose_segment(&writer))
             else {
                 if self.sweep_deletes(&mut writer)? {
@@ -90,8 +96,8 @@ impl Store {
     fn choose_segment(&self, writer: &Writer) -> Option<(u64, u64, u64)> {
         let segments = self.segments.read().unwrap_or_else(PoisonError::into_inner);
         let closed = || segments.values().filter(|segment| segment.id() != writer.head.id());
-        let used = |segment: &Segment| writer.used.get(&segment.id()).copied().unwrap_or(0);
-        let per_mille = |segment: &Segment| used(segment) * 1000 / segment.length().max(1);
+        let per_mille =
+            |segment: &Segment| writer.usage.of(segment.id()) * 1000 / segment.length().max(1);
         let wanted = u64::from(self.options.used_percent_min.min(100)) * 10;
         let sparse = closed()
             .map(|segment| (per_mille(segment), segment))
@@ -103,7 +109,7 @@ impl Store {
             // A tombstone is kept while an older segment may contain the deleted value. When
             // tombstones pile up, rewrite the oldest segment even if it is dense, which frees the
             // tombstones that depend on it.
-            None if writer.delete_bytes > self.options.segment_bytes.max(total / 4) => {
+            None if writer.usage.delete_bytes > self.options.segment_bytes.max(total / 4) => {
                 closed().next()
             }
             None => None,
@@ -124,9 +130,12 @@ impl Store {
         let corrupt =
             |offset| CommitError::Read(ReadError::Corrupt { path: segment.path.clone(), offset });
         let mut copies: Vec<LiveRecord> = Vec::new();
-        let mut obsolete: Vec<(Vec<u8>, Vec<u8>)> = Vec::new();
-        let (mut walk, mut pages) = (segment.walk(offset, sequence), Draft::new(&self.index));
-        let mut at_end = writer.used.get(&id).copied().unwrap_or(0) == 0;
+        let mut obsolete = Changes::new();
+        // The bytes that this step copies or drops.
+        let mut moved = 0;
+        let (mut walk, mut pages) =
+            (segment.walk(offset, sequence), Draft::new(self.index.pages()));
+        let mut at_end = writer.usage.of(id) == 0;
         while !at_end && walk.offset - offset < STEP_BYTES {
             let from = walk.offset;
             match walk.step()? {
@@ -134,11 +143,23 @@ impl Store {
                 Step::Broken => return Err(corrupt(from)),
                 Step::Frame(frame) => {
                     let whole = frame.records(|at, record| {
-                        let found = pages.get(record.subject, record.key);
-                        let found = found.map_err(|error| self.index_error(error))?;
-                        let current = found.filter(|it| (it.segment, it.offset) == (id, at));
-                        if let Some(item) = current.filter(|_| record.kind != Kind::Retire) {
-                            self.classify_record(&item, record, &mut copies, &mut obsolete);
+                        let Record { kind, subject, key, value } = record;
+                        let name = page_key(subject, key);
+                        // The segment was closed before the last flush, so a change is newer.
+                        if kind == Kind::Retire || self.index.memtable().contains_key(&name) {
+                            return Ok(());
+                        }
+                        let found = pages.get(subject, key).map_err(|it| self.index_error(it))?;
+                        let Some(item) = found.filter(|it| (it.segment, it.offset) == (id, at))
+                        else {
+                            return Ok(());
+                        };
+                        moved += item.bytes(subject, key);
+                        if self.is_obsolete(&item, id) {
+                            obsolete.insert(name, None);
+                        } else {
+                            let (subject, key, value) = (subject.into(), key.into(), value.into());
+                            copies.push(LiveRecord { item, kind, subject, key, value });
                         }
                         Ok::<_, CommitError>(())
                     })?;
@@ -155,23 +176,18 @@ impl Store {
             .map(|copy| record_bytes(copy.subject.len(), copy.key.len(), copy.value.len()))
             .sum();
         let bytes_max = bytes + record_bytes(0, 0, 8) + FRAME_OPENING_BYTES + FRAME_CLOSING_BYTES;
-        let mut left = None;
-        let used = writer.used.get(&id).copied().unwrap_or(0);
-        self.append(writer, bytes_max, |builder, draft, head| {
-            for (subject, key) in &obsolete {
-                draft.remove_tombstone(subject, key)?;
+        if at_end {
+            self.flush(writer)?;
+        }
+        // Retire the segment only if the index agrees that it has no other live data.
+        let is_retired = at_end && writer.usage.of(id) == moved;
+        self.append(writer, bytes_max, |builder, changes, segment| {
+            *changes = obsolete;
+            for LiveRecord { item, kind, subject, key, value } in &copies {
+                let offset = builder.push(&Record { kind: *kind, subject, key, value });
+                changes.insert(page_key(subject, key), Some(Location { segment, offset, ..*item }));
             }
-            for LiveRecord { kind, subject, key, value } in &copies {
-                let at = builder.push(&Record { kind: *kind, subject, key, value });
-                match kind {
-                    Kind::Put => draft.put(subject, key, head, at, value.len())?,
-                    _ => draft.delete(subject, key, head, at)?,
-                }
-            }
-            let moved = draft.used_delta.get(&id).copied().unwrap_or(0);
-            left = Some(used.saturating_add_signed(moved));
-            // Retire the segment only if the index agrees that it has no live data.
-            if at_end && left == Some(0) {
+            if is_retired {
                 builder.push(&Record {
                     kind: Kind::Retire,
                     subject: &[],
@@ -186,7 +202,7 @@ impl Store {
             return Ok(());
         }
         writer.compaction.cursor = None;
-        if left != Some(0) {
+        if !is_retired {
             return Err(CommitError::Read(ReadError::IndexCorrupt {
                 path: self.index.dir().to_path_buf(),
             }));
@@ -195,25 +211,9 @@ impl Store {
         self.drop_segment(writer, &segment)
     }
 
-    /// Classifies a record that the index refers to: copy it, or drop it as an obsolete tombstone.
-    fn classify_record(
-        &self,
-        item: &index::Item,
-        Record { kind, subject, key, value }: Record<'_>,
-        copies: &mut Vec<LiveRecord>,
-        obsolete: &mut Vec<(Vec<u8>, Vec<u8>)>,
-    ) {
-        match item.deleted {
-            Some(last) if !self.has_segment_in(item.first, last, item.segment) => {
-                obsolete.push((subject.to_vec(), key.to_vec()));
-            }
-            _ => copies.push(LiveRecord {
-                kind,
-                subject: subject.to_vec(),
-                key: key.to_vec(),
-                value: value.to_vec(),
-            }),
-        }
+    /// Returns whether `item` is a tombstone that hides no value outside segment `except`.
+    fn is_obsolete(&self, item: &Location, except: u64) -> bool {
+        item.deleted.is_some_and(|last| !self.has_segment_in(item.first, last, except))
     }
 
     /// Returns whether a segment other than `except` exists in `first..=last`.
@@ -229,7 +229,7 @@ impl Store {
     fn drop_segment(&self, writer: &mut Writer, segment: &Arc<Segment>) -> Result<(), CommitError> {
         // An index that still named the segment would have to be rebuilt.
         self.sync_index(writer)?;
-        writer.used.remove(&segment.id());
+        writer.usage.used.remove(&segment.id());
         writer.compaction.swept = false;
         self.segments.write().unwrap_or_else(PoisonError::into_inner).remove(&segment.id());
         segment
@@ -245,26 +245,14 @@ impl Store {
         if !writer.needs_sweep() {
             return Ok(false);
         }
-        let mut draft = Draft::new(&self.index);
-        let mut swept = Ok(());
-        for page in index::pages(&self.index, None) {
-            let (page_key, page, _) = page.map_err(|error| self.index_error(error))?;
-            let subject = index::page_subject(&page_key).unwrap_or_default();
-            for item in &page.items {
-                let Some(last) = item.deleted else { continue };
-                if !self.has_segment_in(item.first, last, u64::MAX) {
-                    swept = swept.and_then(|()| draft.remove_tombstone(subject, &item.key));
-                }
+        let mut obsolete = Changes::new();
+        let swept = index::each_item(self.index.pages(), &[PAGE_PREFIX], |subject, key, item| {
+            if self.is_obsolete(&item, u64::MAX) {
+                obsolete.insert(page_key(subject, key), None);
             }
-        }
+        });
         swept.map_err(|error| self.index_error(error))?;
-        let changed = draft.is_changed();
-        if changed {
-            writer.poisoned = true;
-            let meta = writer.meta;
-            self.write_index(writer, draft, meta, meta.next_sequence)?;
-            writer.poisoned = false;
-        }
+        let changed = self.index.add(obsolete) > 0;
         writer.compaction.swept = true;
         Ok(changed)
     }

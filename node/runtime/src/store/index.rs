@@ -3,28 +3,24 @@
 //! batch. Both are written in one sled batch, so sled always recovers to a batch boundary. The
 //! index is derived data: `open.rs` rebuilds it from the segments after any fault.
 
+use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, HashMap};
 use std::panic::resume_unwind;
 use std::thread;
 
-use super::buffered::{BufferedSled, Changes};
 use super::codec::record_bytes;
 use super::limits::{KEY_BYTES_MAX, PAGE_BYTES_MAX, SUBJECT_BYTES_MAX};
 
 const META_KEY: &[u8] = b"m";
-const PAGE_PREFIX: u8 = b's';
+pub(super) const PAGE_PREFIX: u8 = b's';
 const META_VERSION: u8 = 1;
 const TAG_BYTES: usize = 8;
 /// Number of index pages handed to the worker thread at once: a few megabytes.
 const PAGES_PER_CHUNK: usize = 1_024;
-/// Size of a [`PageCache`]: a few megabytes.
-const CACHED_PAGES_MAX: usize = 1_024;
 
-/// Index entry: the location of one key's latest record.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Item<Key = Vec<u8>> {
-    pub(super) key: Key,
+/// The place of one key's latest record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Location {
     /// The oldest segment that may still hold a value of this key. A tombstone must be kept while
     /// any segment does, or an index rebuild would resurrect the value.
     pub(super) first: u64,
@@ -35,17 +31,50 @@ pub(super) struct Item<Key = Vec<u8>> {
     pub(super) deleted: Option<u64>,
 }
 
-impl Item<&[u8]> {
-    fn owned(&self) -> Item {
-        let Item { key, first, segment, offset, value_bytes, deleted } = *self;
-        Item { key: key.to_vec(), first, segment, offset, value_bytes, deleted }
+impl Location {
+    /// Locates a key's first value.
+    pub(super) fn of_value(segment: u64, offset: u64, value_bytes: usize) -> Self {
+        Self { first: segment, segment, offset, value_bytes, deleted: None }
+    }
+
+    /// Locates a tombstone that replaces this record.
+    pub(super) fn deleted_at(self, segment: u64, offset: u64) -> Self {
+        let deleted = self.deleted.or(Some(self.segment));
+        Self { first: self.first, segment, offset, value_bytes: 0, deleted }
+    }
+
+    /// Takes account of the key's `older` record.
+    pub(super) fn after(self, older: Option<&Self>) -> Self {
+        Self { first: older.map_or(self.first, |it| it.first.min(self.first)), ..self }
+    }
+
+    pub(super) fn is_live(&self) -> bool {
+        self.deleted.is_none()
+    }
+
+    /// Returns the size of the record in its segment, in bytes.
+    pub(super) fn bytes(&self, subject: &[u8], key: &[u8]) -> u64 {
+        record_bytes(subject.len(), key.len(), self.value_bytes) as u64
     }
 }
 
 /// An index page: the entries of one subject, or of a range of its keys, sorted by key.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Page {
-    pub(super) items: Vec<Item>,
+    pub(super) items: Vec<(Vec<u8>, Location)>,
+}
+
+/// Live bytes per segment and total tombstone bytes, according to the index's pages.
+#[derive(Default)]
+pub(super) struct SegmentUsage {
+    pub(super) used: BTreeMap<u64, u64>,
+    pub(super) delete_bytes: u64,
+}
+
+impl SegmentUsage {
+    pub(super) fn of(&self, segment: u64) -> u64 {
+        self.used.get(&segment).copied().unwrap_or(0)
+    }
 }
 
 fn tag(key: &[u8], content: &[u8]) -> u64 {
@@ -86,9 +115,9 @@ fn take_bytes<'a>(bytes: &mut &'a [u8], count: usize) -> Option<&'a [u8]> {
 impl Page {
     fn encode(&self, page_key: &[u8]) -> (Vec<u8>, u64) {
         let mut out = Vec::new();
-        for item in &self.items {
-            out.push(item.key.len() as u8 | if item.deleted.is_some() { 0x80 } else { 0 });
-            out.extend_from_slice(&item.key);
+        for (key, item) in &self.items {
+            out.push(key.len() as u8 | if item.is_live() { 0 } else { 0x80 });
+            out.extend_from_slice(key);
             put_varint(&mut out, item.segment);
             put_varint(&mut out, item.segment.wrapping_sub(item.first));
             put_varint(&mut out, item.offset);
@@ -105,23 +134,21 @@ impl Page {
     /// Decodes a page and returns it with its checksum, or `None` if the checksum is wrong.
     pub(super) fn decode(page_key: &[u8], bytes: &[u8]) -> Option<(Page, u64)> {
         let mut items = Vec::new();
-        let tag = decode_items(page_key, bytes, |item| items.push(item.owned()))?;
+        let tag = decode_items(page_key, bytes, |key, item| items.push((key.to_vec(), item)))?;
         Some((Page { items }, tag))
     }
 
-    /// Returns the entry for `key`, which may be a tombstone.
-    pub(super) fn find(&self, key: &[u8]) -> Option<&Item> {
-        let at = self.items.binary_search_by(|item| item.key.as_slice().cmp(key)).ok()?;
-        self.items.get(at)
+    fn position(&self, key: &[u8]) -> Result<usize, usize> {
+        self.items.binary_search_by(|(held, _)| held.as_slice().cmp(key))
     }
 }
 
 /// Calls `visit` for each entry of a page and returns the page's checksum, or `None` if the page is
 /// damaged.
-fn decode_items<'a>(
+fn decode_items(
     page_key: &[u8],
-    bytes: &'a [u8],
-    mut visit: impl FnMut(Item<&'a [u8]>),
+    bytes: &[u8],
+    mut visit: impl FnMut(&[u8], Location),
 ) -> Option<u64> {
     let (mut content, stated) = bytes.split_at_checked(bytes.len().checked_sub(TAG_BYTES)?)?;
     let stated = u64::from_le_bytes(stated.try_into().ok()?);
@@ -139,14 +166,9 @@ fn decode_items<'a>(
             0 => (usize::try_from(last).ok()?, None),
             _ => (0, Some(segment.wrapping_sub(last))),
         };
-        visit(Item { key, first, segment, offset, value_bytes, deleted });
+        visit(key, Location { first, segment, offset, value_bytes, deleted });
     }
     Some(stated)
-}
-
-/// Returns the size of an entry's record in its segment, in bytes.
-pub(super) fn item_bytes<Key: AsRef<[u8]>>(subject: &[u8], item: &Item<Key>) -> u64 {
-    record_bytes(subject.len(), item.key.as_ref().len(), item.value_bytes) as u64
 }
 
 /// Returns the sled key of `subject`'s page that starts at key `lower`.
@@ -159,14 +181,14 @@ pub(super) fn page_key(subject: &[u8], lower: &[u8]) -> Vec<u8> {
     key
 }
 
-/// Extracts the subject from a page's sled key.
-pub(super) fn page_subject(page_key: &[u8]) -> Option<&[u8]> {
+/// Splits a [`page_key`] into its subject and key.
+pub(super) fn split_key(page_key: &[u8]) -> Option<(&[u8], &[u8])> {
     let (&[prefix, length], rest) = page_key.split_first_chunk::<2>()?;
     let length = usize::from(length);
     if prefix != PAGE_PREFIX || length > SUBJECT_BYTES_MAX || rest.len() > length + KEY_BYTES_MAX {
         return None;
     }
-    rest.get(..length)
+    rest.split_at_checked(length)
 }
 
 /// Index metadata: the position indexed so far, and totals for validation.
@@ -225,55 +247,61 @@ impl From<sled::Error> for IndexError {
     }
 }
 
-/// Iterates over all index pages, or those of one subject.
-pub(super) fn pages<'a>(
-    db: &'a BufferedSled,
-    subject: Option<&[u8]>,
-) -> impl Iterator<Item = Result<(sled::IVec, Page, u64), IndexError>> + use<'a> {
-    let prefix = subject.map_or_else(|| vec![PAGE_PREFIX], |subject| page_key(subject, &[]));
-    db.scan(prefix.clone(), prefix).map(|entry| {
-        let (key, bytes) = entry?;
-        page_subject(&key).ok_or(IndexError::Damaged)?;
-        let (page, tag) = Page::decode(&key, &bytes).ok_or(IndexError::Damaged)?;
-        Ok((key, page, tag))
+impl From<IndexError> for sled::Error {
+    fn from(error: IndexError) -> Self {
+        match error {
+            IndexError::Sled(source) => source,
+            IndexError::Damaged => sled::Error::ReportableBug("a page is damaged".into()),
+        }
+    }
+}
+
+/// Iterates over the entries of the pages whose keys begin with `prefix`, from the page that covers
+/// `first`. All keys are [`page_key`]s.
+pub(super) fn items_from(
+    db: &sled::Db,
+    prefix: Vec<u8>,
+    first: Vec<u8>,
+) -> impl Iterator<Item = Result<(Vec<u8>, Location), IndexError>> + use<> {
+    let covering = (first != prefix).then(|| db.range(&*prefix..&*first).next_back()).flatten();
+    let is_beyond = move |row: &Row| row.as_ref().is_ok_and(|(key, _)| !key.starts_with(&prefix));
+    // Continue from the covering page itself, so that a concurrent split hides nothing.
+    let (failure, first) = match covering {
+        Some(Ok((key, _))) => (None, key.to_vec()),
+        other => (other, first),
+    };
+    let rows = failure.into_iter().chain(db.range(first..)).take_while(move |it| !is_beyond(it));
+    rows.flat_map(|row| {
+        let mut items = Vec::new();
+        let read = row.map_err(IndexError::from).and_then(|(at, bytes)| {
+            each_item_of_page(&at, &bytes, |subject, key, item| {
+                items.push(Ok((page_key(subject, key), item)));
+            })
+        });
+        read.map_or_else(|error| vec![Err(error)], |_| items)
     })
 }
 
-/// Iterates over a subject's pages, from the one that covers `key`.
-pub(super) fn pages_from<'a>(
-    db: &'a BufferedSled,
-    subject: &[u8],
-    key: &[u8],
-) -> Result<impl Iterator<Item = Result<Page, IndexError>> + use<'a>, IndexError> {
-    let prefix = page_key(subject, &[]);
-    let first = find_page(db, subject, key)?.map_or_else(|| prefix.clone(), |it| it.0.to_vec());
-    Ok(db.scan(prefix, first).map(|entry| {
-        let (key, bytes) = entry?;
-        Ok(Page::decode(&key, &bytes).ok_or(IndexError::Damaged)?.0)
-    }))
-}
+type Row = sled::Result<(sled::IVec, sled::IVec)>;
 
-/// Calls `visit(subject, item)` for all entries, or those of one subject, and returns the sum of
-/// the page checksums. Unlike [`pages`], it does not copy the entries.
+/// Calls `visit(subject, key, item)` for the entries of the pages whose keys begin with `prefix`.
 pub(super) fn each_item(
-    db: &BufferedSled,
-    subject: Option<&[u8]>,
-    mut visit: impl FnMut(&[u8], &Item<&[u8]>),
-) -> Result<u64, IndexError> {
-    let prefix = subject.map_or_else(|| vec![PAGE_PREFIX], |subject| page_key(subject, &[]));
-    let mut tags = 0u64;
-    for entry in db.scan(prefix.clone(), prefix) {
-        let (key, bytes) = entry?;
-        tags = tags.wrapping_add(each_item_of_page(&key, &bytes, &mut visit)?);
-    }
-    Ok(tags)
+    db: &sled::Db,
+    prefix: &[u8],
+    mut visit: impl FnMut(&[u8], &[u8], Location),
+) -> Result<(), IndexError> {
+    db.scan_prefix(prefix).try_for_each(|row| {
+        let (key, bytes) = row?;
+        each_item_of_page(&key, &bytes, &mut visit).map(drop)
+    })
 }
 
 /// Like [`each_item`] for all subjects, but visits each chunk of pages on another thread while
-/// reading the next. Reading and checking take about equally long, and both delay startup.
+/// reading the next. Reading and checking take about equally long, and both delay startup. Returns
+/// the sum of the page checksums.
 pub(super) fn each_item_pipelined(
     db: &sled::Db,
-    mut visit: impl FnMut(&[u8], &Item<&[u8]>) + Send,
+    mut visit: impl FnMut(&[u8], &[u8], Location) + Send,
 ) -> Result<u64, IndexError> {
     let mut pages = db.scan_prefix([PAGE_PREFIX]);
     let mut read = || pages.by_ref().take(PAGES_PER_CHUNK).collect::<Result<Vec<_>, _>>();
@@ -298,92 +326,63 @@ pub(super) fn each_item_pipelined(
     Ok(tags)
 }
 
-/// Calls `visit(subject, item)` for each entry of a page, and returns the page's checksum.
-fn each_item_of_page(
-    key: &[u8],
+/// Calls `visit(subject, key, item)` for each entry of a page, and returns the page's checksum.
+pub(super) fn each_item_of_page(
+    at: &[u8],
     bytes: &[u8],
-    mut visit: impl FnMut(&[u8], &Item<&[u8]>),
+    mut visit: impl FnMut(&[u8], &[u8], Location),
 ) -> Result<u64, IndexError> {
-    let subject = page_subject(key).ok_or(IndexError::Damaged)?;
-    let tag = decode_items(key, bytes, |item| visit(subject, &item));
-    tag.ok_or(IndexError::Damaged)
-}
-
-/// Returns the page whose key range covers `key`, if any.
-pub(super) fn find_page(
-    db: &BufferedSled,
-    subject: &[u8],
-    key: &[u8],
-) -> Result<Option<(sled::IVec, Page, u64)>, IndexError> {
-    let range = page_key(subject, &[])..=page_key(subject, key);
-    let Some((key, bytes)) = db.last_in(range)? else { return Ok(None) };
-    let (page, tag) = Page::decode(&key, &bytes).ok_or(IndexError::Damaged)?;
-    Ok(Some((key, page, tag)))
+    let (subject, _) = split_key(at).ok_or(IndexError::Damaged)?;
+    decode_items(at, bytes, |key, item| visit(subject, key, item)).ok_or(IndexError::Damaged)
 }
 
 /// Returns the entry for `key`, which may be a tombstone. Copies no other entry of its page.
-pub(super) fn find_item(
-    db: &BufferedSled,
+pub(super) fn find(
+    db: &sled::Db,
     subject: &[u8],
     key: &[u8],
-) -> Result<Option<Item>, IndexError> {
-    let mut found = None;
-    if let Some((at, bytes)) = db.last_in(page_key(subject, &[])..=page_key(subject, key))? {
-        each_item_of_page(&at, &bytes, |_, item| {
-            if item.key == key {
-                found = Some(item.owned());
+) -> Result<Option<Location>, IndexError> {
+    let (mut found, range) = (None, page_key(subject, &[])..=page_key(subject, key));
+    if let Some((at, bytes)) = db.range(range).next_back().transpose()? {
+        each_item_of_page(&at, &bytes, |_, held, item| {
+            if held == key {
+                found = Some(item);
             }
         })?;
     }
     Ok(found)
 }
 
-/// Recently written pages by checksum, so that the next change to one need not decode it again.
-pub(super) type PageCache = HashMap<u64, Page>;
-
-/// Pending index changes for one batch or, during replay, for several.
+/// Decoded pages, with the changes that are to be written to them.
 pub(super) struct Draft<'a> {
-    db: &'a BufferedSled,
+    db: &'a sled::Db,
     /// Loaded pages, each with its current checksum in sled (0 for a new page).
     pages: BTreeMap<Vec<u8>, (Page, u64)>,
-    pub(super) cache: PageCache,
-    changed: bool,
     items_delta: i64,
     /// Change in live bytes per segment, including tombstones.
-    pub(super) used_delta: BTreeMap<u64, i64>,
+    used_delta: BTreeMap<u64, i64>,
     /// Change in tombstone bytes.
-    pub(super) deletes_delta: i64,
+    deletes_delta: i64,
 }
 
 impl<'a> Draft<'a> {
-    pub(super) fn new(db: &'a BufferedSled) -> Draft<'a> {
-        Draft {
-            db,
-            pages: BTreeMap::new(),
-            cache: PageCache::new(),
-            changed: false,
-            items_delta: 0,
-            used_delta: BTreeMap::new(),
-            deletes_delta: 0,
-        }
+    pub(super) fn new(db: &'a sled::Db) -> Draft<'a> {
+        let (pages, used_delta) = Default::default();
+        Draft { db, pages, items_delta: 0, used_delta, deletes_delta: 0 }
     }
 
     pub(super) fn len(&self) -> usize {
         self.pages.len()
     }
 
-    pub(super) fn is_changed(&self) -> bool {
-        self.changed
-    }
-
     fn page(&mut self, subject: &[u8], key: &[u8]) -> Result<&mut Page, IndexError> {
-        // Pages are split only in `finish`, so sled's page boundaries are also valid within this
+        // Pages are split only in `write`, so sled's page boundaries are also valid within this
         // draft.
         let range = page_key(subject, &[])..=page_key(subject, key);
-        let spans = |page: &Page| page.items.last().is_some_and(|last| key <= &last.key[..]);
+        let spans = |page: &Page| page.items.last().is_some_and(|last| key <= &last.0[..]);
         let (at, bytes) = match self.pages.range(range.clone()).next_back() {
             Some((at, (page, _))) if spans(page) => (at.clone(), None),
-            _ => match self.db.last_in(range)? {
+            _ => match self.db.range(range).next_back().transpose()? {
                 Some((at, bytes)) => (at.to_vec(), Some(bytes)),
                 None => (page_key(subject, &[]), None),
             },
@@ -392,12 +391,7 @@ impl<'a> Draft<'a> {
             Entry::Occupied(entry) => Ok(&mut entry.into_mut().0),
             Entry::Vacant(entry) => {
                 let loaded = match bytes {
-                    Some(bytes) => {
-                        let stated = bytes.last_chunk().map(|it| u64::from_le_bytes(*it));
-                        let cached = stated.and_then(|tag| Some((self.cache.remove(&tag)?, tag)));
-                        let page = cached.or_else(|| Page::decode(entry.key(), &bytes));
-                        page.ok_or(IndexError::Damaged)?
-                    }
+                    Some(bytes) => Page::decode(entry.key(), &bytes).ok_or(IndexError::Damaged)?,
                     None => (Page::default(), 0),
                 };
                 Ok(&mut entry.insert(loaded).0)
@@ -406,39 +400,34 @@ impl<'a> Draft<'a> {
     }
 
     /// Returns the entry for `key`, which may be a tombstone, taking pending changes into account.
-    pub(super) fn get(&mut self, subject: &[u8], key: &[u8]) -> Result<Option<Item>, IndexError> {
-        Ok(self.page(subject, key)?.find(key).cloned())
-    }
-
-    /// Returns whether `key` has a value, taking pending changes into account.
-    pub(super) fn is_live(&mut self, subject: &[u8], key: &[u8]) -> Result<bool, IndexError> {
-        Ok(self.get(subject, key)?.is_some_and(|item| item.deleted.is_none()))
-    }
-
-    /// Replaces a key's entry with the result of `next`, and updates the usage deltas.
-    fn change(
+    pub(super) fn get(
         &mut self,
         subject: &[u8],
         key: &[u8],
-        next: impl FnOnce(Option<&Item>) -> Option<Item>,
+    ) -> Result<Option<Location>, IndexError> {
+        let page = self.page(subject, key)?;
+        Ok(page.position(key).ok().map(|at| page.items[at].1))
+    }
+
+    /// Replaces a key's entry, or removes it.
+    pub(super) fn set(
+        &mut self,
+        subject: &[u8],
+        key: &[u8],
+        item: Option<Location>,
     ) -> Result<(), IndexError> {
         let page = self.page(subject, key)?;
-        let at = page.items.binary_search_by(|item| item.key.as_slice().cmp(key));
-        let item = next(at.ok().and_then(|at| page.items.get(at)));
-        let old = match (at, item.clone()) {
-            (Ok(at), Some(item)) => Some(std::mem::replace(&mut page.items[at], item)),
-            (Ok(at), None) => Some(page.items.remove(at)),
-            (Err(at), Some(item)) => {
-                page.items.insert(at, item);
-                None
-            }
-            (Err(_), None) => None,
-        };
-        self.changed |= old != item;
-        for (item, sign) in
-            old.iter().map(|item| (item, -1)).chain(item.iter().map(|item| (item, 1)))
-        {
-            let bytes = sign * item_bytes(subject, item) as i64;
+        let at = page.position(key);
+        let old = at.ok().map(|at| page.items[at].1);
+        let item = item.map(|it| it.after(old.as_ref()));
+        match (at, item) {
+            (Ok(at), Some(item)) => page.items[at].1 = item,
+            (Ok(at), None) => drop(page.items.remove(at)),
+            (Err(at), Some(item)) => page.items.insert(at, (key.to_vec(), item)),
+            (Err(_), None) => {}
+        }
+        for (item, sign) in old.map(|it| (it, -1)).into_iter().chain(item.map(|it| (it, 1))) {
+            let bytes = sign * item.bytes(subject, key) as i64;
             *self.used_delta.entry(item.segment).or_default() += bytes;
             match item.deleted {
                 Some(_) => self.deletes_delta += bytes,
@@ -448,83 +437,44 @@ impl<'a> Draft<'a> {
         Ok(())
     }
 
-    /// Records that a value of `value_bytes` was written or copied to `offset` in `segment`.
-    pub(super) fn put(
-        &mut self,
-        subject: &[u8],
-        key: &[u8],
-        segment: u64,
-        offset: u64,
-        value_bytes: usize,
-    ) -> Result<(), IndexError> {
-        self.change(subject, key, |old| {
-            let first = old.map_or(segment, |old| old.first);
-            Some(Item { key: key.to_vec(), first, segment, offset, value_bytes, deleted: None })
-        })
-    }
-
-    /// Records that a tombstone was written or copied to `offset` in `segment`.
-    pub(super) fn delete(
-        &mut self,
-        subject: &[u8],
-        key: &[u8],
-        segment: u64,
-        offset: u64,
-    ) -> Result<(), IndexError> {
-        self.change(subject, key, |old| {
-            // Without an index entry, no segment holds a value, so no tombstone is needed.
-            let old = old?;
-            let deleted = Some(old.deleted.unwrap_or(old.segment));
-            let (key, first) = (key.to_vec(), old.first);
-            Some(Item { key, first, segment, offset, value_bytes: 0, deleted })
-        })
-    }
-
-    /// Removes a tombstone that no longer hides any value.
-    pub(super) fn remove_tombstone(
-        &mut self,
-        subject: &[u8],
-        key: &[u8],
-    ) -> Result<(), IndexError> {
-        self.change(subject, key, |_| None)
-    }
-
-    /// Builds the sled batch, with one record per page, and the updated metadata. `meta` gives the
-    /// segment position that the batch brings the index to.
-    pub(super) fn finish(&mut self, mut meta: Meta) -> (Changes, Meta) {
-        let mut batch = Changes::new();
-        for (key, (page, old_tag)) in std::mem::take(&mut self.pages) {
-            meta.fingerprint = meta.fingerprint.wrapping_sub(old_tag);
+    /// Writes the pages and `meta` in one sled batch, and updates the totals in `meta` and `usage`.
+    /// `meta` gives the segment position that the batch brings the index to.
+    pub(super) fn write(self, meta: &mut Meta, usage: &mut SegmentUsage) -> sled::Result<()> {
+        let (mut batch, mut next) = (sled::Batch::default(), *meta);
+        for (key, (page, old_tag)) in self.pages {
+            next.fingerprint = next.fingerprint.wrapping_sub(old_tag);
             if page.items.is_empty() {
-                batch.insert(key, None);
+                batch.remove(key);
                 continue;
             }
             for (key, page) in split(key, page) {
                 let (bytes, tag) = page.encode(&key);
-                meta.fingerprint = meta.fingerprint.wrapping_add(tag);
-                batch.insert(key, Some(bytes.into()));
-                if self.cache.len() >= CACHED_PAGES_MAX {
-                    self.cache.clear();
-                }
-                self.cache.insert(tag, page);
+                next.fingerprint = next.fingerprint.wrapping_add(tag);
+                batch.insert(key, bytes);
             }
         }
-        meta.items = meta.items.saturating_add_signed(self.items_delta);
-        self.items_delta = 0;
-        batch.insert(META_KEY.to_vec(), Some(meta.encode().into()));
-        (batch, meta)
+        next.items = next.items.saturating_add_signed(self.items_delta);
+        batch.insert(META_KEY, next.encode());
+        self.db.apply_batch(batch)?;
+        *meta = next;
+        usage.delete_bytes = usage.delete_bytes.saturating_add_signed(self.deletes_delta);
+        for (segment, delta) in self.used_delta {
+            let used = usage.used.entry(segment).or_default();
+            *used = used.saturating_add_signed(delta);
+        }
+        Ok(())
     }
 }
 
 /// Splits an oversized page. Each new page is keyed by its first entry.
 fn split(key: Vec<u8>, mut page: Page) -> Vec<(Vec<u8>, Page)> {
-    let bytes = |page: &Page| page.items.iter().map(|item| item.key.len() + 12).sum::<usize>();
+    let bytes = |page: &Page| page.items.iter().map(|(key, _)| key.len() + 12).sum::<usize>();
     if page.items.len() < 2 || bytes(&page) <= PAGE_BYTES_MAX {
         return vec![(key, page)];
     }
     let upper = Page { items: page.items.split_off(page.items.len() / 2) };
-    let subject = page_subject(&key).unwrap_or_default();
-    let upper_key = page_key(subject, &upper.items[0].key);
+    let (subject, _) = split_key(&key).unwrap_or_default();
+    let upper_key = page_key(subject, &upper.items[0].0);
     let mut pieces = split(key, page);
     pieces.extend(split(upper_key, upper));
     pieces
@@ -536,13 +486,10 @@ mod tests {
 
     #[test]
     fn index_page_decodes_only_with_correct_key_and_bytes() {
-        let item = |key: &[u8], deleted| Item {
-            key: key.to_vec(),
-            first: 3,
-            segment: 300,
-            offset: 1 << 29,
-            value_bytes: if deleted { 0 } else { 65_536 },
-            deleted: deleted.then_some(200),
+        let item = |key: &[u8], is_deleted: bool| {
+            let (value_bytes, deleted) = if is_deleted { (0, Some(200)) } else { (65_536, None) };
+            let offset = 1 << 29;
+            (key.to_vec(), Location { first: 3, segment: 300, offset, value_bytes, deleted })
         };
         let page = Page { items: vec![item(b"", false), item(&[9; 64], true)] };
         let (bytes, tag) = page.encode(b"sk");
@@ -557,14 +504,7 @@ mod tests {
 
     #[test]
     fn oversized_index_page_splits_in_key_order() {
-        let item = |n: u32| Item {
-            key: n.to_be_bytes().to_vec(),
-            first: 1,
-            segment: 1,
-            offset: 0,
-            value_bytes: 0,
-            deleted: None,
-        };
+        let item = |n: u32| (n.to_be_bytes().to_vec(), Location::of_value(1, 0, 0));
         let items: Vec<_> = (0..1000).map(item).collect();
         let pieces = split(page_key(b"subject", b""), Page { items: items.clone() });
         assert!(pieces.len() > 4 && pieces.is_sorted_by(|a, b| a.0 < b.0));

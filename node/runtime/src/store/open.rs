@@ -16,14 +16,12 @@ use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 
 use super::barrier::{Barrier, BarrierError, sync_directory};
-use super::buffered::BufferedSled;
 use super::codec::{FORMAT, Header, Record};
 use super::error::{Failure, OpenError};
-use super::index::Meta;
+use super::index::{Meta, SegmentUsage};
 use super::limits::{SEGMENT_BYTES_MAX, SEGMENT_BYTES_MIN};
-use super::replay::{
-    IndexCheck, SegmentUsage, Segments, corrupt, index_failed, initial_meta, replay, validate,
-};
+use super::memtable::Index;
+use super::replay::{IndexCheck, Segments, corrupt, index_failed, initial_meta, replay, validate};
 use super::salvage::salvage;
 use super::segment::{Segment, Step, fresh_key, list_segments, segment_path};
 use super::{Store, StoreOptions, Writer};
@@ -220,7 +218,7 @@ fn open_strict(
 
     let mut sums = SegmentUsage::default();
     if let Some(found) = &meta {
-        match validate(index.written(), found, &segments)
+        match validate(index.pages(), found, &segments)
             .map_err(|error| index_failed(&index_dir, error))?
         {
             IndexCheck::Valid(found) => sums = found,
@@ -250,7 +248,7 @@ fn open_strict(
         None => {
             drop(index);
             remove_directory(&index_dir)?;
-            index = BufferedSled::open(sled_config(&options), &index_dir, options.barrier)?;
+            index = Index::open(sled_config(&options), &index_dir, options.barrier)?;
             sums = SegmentUsage::default();
             let (meta, _) =
                 replay(&index, initial_meta(&segments), &segments, &mut sums, &mut None)?;
@@ -268,7 +266,7 @@ pub(super) fn assemble(
     segments_dir: PathBuf,
     options: StoreOptions,
     lock: File,
-    index: BufferedSled,
+    index: Index,
     segments: Segments,
     head: Arc<Segment>,
     meta: Meta,
@@ -277,12 +275,10 @@ pub(super) fn assemble(
     let writer = Writer {
         head,
         meta,
-        used: sums.used,
-        delete_bytes: sums.delete_bytes,
+        usage: sums,
         poisoned: false,
         compaction: Default::default(),
         index_synced_at: None,
-        page_cache: Default::default(),
     };
     Store {
         dir: dir.to_path_buf(),
@@ -314,7 +310,7 @@ fn open_index(
     dir: &Path,
     options: &StoreOptions,
     existed: bool,
-) -> Result<(BufferedSled, Option<Meta>, &'static str), OpenError> {
+) -> Result<(Index, Option<Meta>, &'static str), OpenError> {
     // sled may panic on a damaged index. Where that aborts the process (the Android app), the marker
     // survives and prevents a crash loop. It is best effort: a full disk must not prevent opening.
     let marker = dir.with_extension("opening");
@@ -323,8 +319,8 @@ fn open_index(
     } else if cfg!(panic = "abort") {
         drop(File::create(&marker));
     }
-    let loaded = BufferedSled::open(sled_config(options), dir, options.barrier).and_then(|index| {
-        let meta = Meta::load(index.written());
+    let loaded = Index::open(sled_config(options), dir, options.barrier).and_then(|index| {
+        let meta = Meta::load(index.pages());
         let meta = meta.map_err(|source| BarrierError::Sled { path: dir.to_path_buf(), source })?;
         Ok((index, meta))
     });
@@ -338,7 +334,7 @@ fn open_index(
         Err(_) => {
             remove_directory(dir)?;
             Ok((
-                BufferedSled::open(sled_config(options), dir, options.barrier)?,
+                Index::open(sled_config(options), dir, options.barrier)?,
                 None,
                 "sled could not read it",
             ))

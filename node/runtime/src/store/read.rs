@@ -4,7 +4,7 @@
 use std::sync::{Arc, PoisonError};
 
 use super::codec::Record;
-use super::index::{self, Item};
+use super::index::{self, Location, PAGE_PREFIX, page_key};
 use super::segment::Segment;
 use super::{ReadError, Store, Values, read_item};
 
@@ -20,28 +20,24 @@ type RecordLocation = (u64, u64, usize);
 impl Store {
     /// Returns a subject's key-value pairs, sorted by key.
     pub fn values(&self, subject: &[u8]) -> Result<Values, ReadError> {
-        let mut items = Vec::new();
-        for page in index::pages(&self.index, Some(subject)) {
-            let (_, page, _) = page.map_err(|error| self.index_error(error))?;
-            items.extend(page.items.into_iter().filter(|item| item.deleted.is_none()));
-        }
-        items.sort_unstable_by_key(|item| (item.segment, item.offset));
+        let mut items = self.scan(subject, None).collect::<Result<Vec<_>, _>>()?;
+        items.sort_unstable_by_key(|(_, item)| (item.segment, item.offset));
         let places: Vec<RecordLocation> =
-            items.iter().map(|item| record_location(subject, item)).collect();
+            items.iter().map(|(key, item)| record_location(subject, key, item)).collect();
         let mut values = Values::with_capacity(items.len());
         let mut items = items.into_iter();
         let segment = |id| self.segment(id);
         read_locations(&places, segment, |_, found| {
-            let Some(item) = items.next() else { return Ok(()) };
-            let record =
-                found.and_then(|(segment, bytes)| read_item(segment, subject, &item, bytes));
+            let Some((key, item)) = items.next() else { return Ok(()) };
+            let record = found
+                .and_then(|(segment, bytes)| read_item(segment, (subject, &key), &item, bytes));
             let value = match record.and_then(|record| self.value_of(&record)) {
                 Some(value) => Some(value.into_owned()),
                 // The record was moved, changed or damaged since the index was read; look it up
                 // again.
-                None => self.get(subject, &item.key)?,
+                None => self.get(subject, &key)?,
             };
-            values.extend(value.map(|value| (item.key, value)));
+            values.extend(value.map(|value| (key, value)));
             Ok(())
         })?;
         values.sort_unstable();
@@ -55,17 +51,39 @@ impl Store {
         after: &[u8],
         limit: usize,
     ) -> Result<Vec<Vec<u8>>, ReadError> {
-        let mut keys = Vec::new();
-        let pages = index::pages_from(&self.index, subject, after);
-        for page in pages.map_err(|error| self.index_error(error))? {
-            let items = page.map_err(|error| self.index_error(error))?.items.into_iter();
-            let live = items.filter(|item| item.deleted.is_none() && *item.key > *after);
-            keys.extend(live.map(|item| item.key).take(limit - keys.len()));
-            if keys.len() == limit {
-                break;
+        self.scan(subject, Some(after)).take(limit).map(|it| Ok(it?.0)).collect()
+    }
+
+    /// Returns a subject's live keys in ascending order.
+    pub fn keys(&self, subject: &[u8]) -> Result<Vec<Vec<u8>>, ReadError> {
+        self.scan(subject, None).map(|it| Ok(it?.0)).collect()
+    }
+
+    /// Returns the subjects that have a live key, ordered by length and then by content.
+    pub fn subjects(&self) -> impl Iterator<Item = Result<Vec<u8>, ReadError>> + '_ {
+        let mut last: Option<Vec<u8>> = None;
+        self.index.scan(vec![PAGE_PREFIX], Vec::new()).filter_map(move |item| match item {
+            Ok((key, _)) => {
+                let (subject, _) = index::split_key(&key)?;
+                (last.as_deref() != Some(subject)).then(|| Ok(last.insert(subject.into()).clone()))
             }
-        }
-        Ok(keys)
+            Err(error) => Some(Err(self.index_error(error))),
+        })
+    }
+
+    /// Iterates in order over a subject's live keys, or those that sort after `after`.
+    fn scan(
+        &self,
+        subject: &[u8],
+        after: Option<&[u8]>,
+    ) -> impl Iterator<Item = Result<(Vec<u8>, Location), ReadError>> + use<'_> {
+        let prefix = page_key(subject, &[]);
+        let (skipped, after) = (prefix.len(), after.map(|it| page_key(subject, it)));
+        self.index.scan(prefix, after.unwrap_or_default()).map(move |item| {
+            let (mut key, item) = item.map_err(|error| self.index_error(error))?;
+            key.drain(..skipped);
+            Ok((key, item))
+        })
     }
 
     /// Calls `visit(subject, key, value)` for every entry in a consistent snapshot of the store.
@@ -92,12 +110,21 @@ impl Store {
         let (segments, mut places) = {
             let _writer = self.writer.lock().unwrap_or_else(PoisonError::into_inner);
             let mut places: Vec<RecordLocation> = Vec::new();
-            let look = index::each_item(&self.index, subject, |subject, item| {
-                if item.deleted.is_none() {
-                    places.push(record_location(subject, item));
+            let prefix = subject.map_or_else(|| vec![PAGE_PREFIX], |it| page_key(it, &[]));
+            let memtable = self.index.memtable();
+            let look = index::each_item(self.index.pages(), &prefix, |subject, key, item| {
+                let is_replaced =
+                    !memtable.is_empty() && memtable.contains_key(&page_key(subject, key));
+                if item.is_live() && !is_replaced {
+                    places.push(record_location(subject, key, &item));
                 }
             });
             look.map_err(|error| self.index_error(error))?;
+            let recent = memtable.iter().filter(|(key, _)| key.starts_with(&prefix));
+            places.extend(recent.filter_map(|(key, item)| {
+                let (subject, key) = index::split_key(key)?;
+                Some(record_location(subject, key, &item.filter(Location::is_live)?))
+            }));
             (self.segments.read().unwrap_or_else(PoisonError::into_inner).clone(), places)
         };
         places.sort_unstable();
@@ -121,8 +148,8 @@ impl Store {
     }
 }
 
-fn record_location<K: AsRef<[u8]>>(subject: &[u8], item: &Item<K>) -> RecordLocation {
-    (item.segment, item.offset, index::item_bytes(subject, item) as usize)
+fn record_location(subject: &[u8], key: &[u8], item: &Location) -> RecordLocation {
+    (item.segment, item.offset, item.bytes(subject, key) as usize)
 }
 
 fn end_offset(place: &RecordLocation) -> u64 {

@@ -5,33 +5,16 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::buffered::BufferedSled;
+use super::barrier::BarrierError;
 use super::codec::{Kind, Record};
 use super::error::OpenError;
-use super::index::{self, Draft, IndexError, Meta};
+use super::index::{self, Draft, IndexError, Location, Meta, SegmentUsage};
 use super::limits::{FINDINGS_MAX, REPLAY_PAGES_MAX};
+use super::memtable::Index;
 use super::open::Damage;
 use super::segment::{Segment, Step};
 
 pub(super) type Segments = BTreeMap<u64, Arc<Segment>>;
-
-/// Live bytes per segment and total tombstone bytes, according to the index.
-#[derive(Default)]
-pub(super) struct SegmentUsage {
-    pub(super) used: BTreeMap<u64, u64>,
-    pub(super) delete_bytes: u64,
-}
-
-impl SegmentUsage {
-    fn add(&mut self, draft: &mut Draft<'_>) {
-        for (segment, delta) in std::mem::take(&mut draft.used_delta) {
-            let used = self.used.entry(segment).or_default();
-            *used = used.saturating_add_signed(delta);
-        }
-        self.delete_bytes = self.delete_bytes.saturating_add_signed(draft.deletes_delta);
-        draft.deletes_delta = 0;
-    }
-}
 
 /// Result of validating the whole index.
 pub(super) enum IndexCheck {
@@ -50,8 +33,8 @@ pub(super) fn validate(
 ) -> Result<IndexCheck, IndexError> {
     let (mut sums, mut items) = (SegmentUsage::default(), 0u64);
     let (mut absent, mut beyond) = (!segments.contains_key(&meta.segment), None);
-    let look = index::each_item_pipelined(db, |subject, item| {
-        let bytes = index::item_bytes(subject, item);
+    let look = index::each_item_pipelined(db, |subject, key, item| {
+        let bytes = item.bytes(subject, key);
         *sums.used.entry(item.segment).or_default() += bytes;
         match item.deleted {
             Some(_) => sums.delete_bytes += bytes,
@@ -96,14 +79,14 @@ pub(super) fn initial_meta(segments: &Segments) -> Meta {
 /// `damage` is `Some` (salvage mode), unreadable regions are skipped and listed there; otherwise
 /// they are an error.
 pub(super) fn replay(
-    index: &BufferedSled,
+    index: &Index,
     mut meta: Meta,
     segments: &Segments,
     sums: &mut SegmentUsage,
     damage: &mut Option<Vec<Damage>>,
 ) -> Result<(Meta, u64), OpenError> {
     let failed = |error| index_failed(index.dir(), error);
-    let mut draft = Draft::new(index);
+    let mut draft = Draft::new(index.pages());
     let mut batches = 0;
     for segment in segments.range(meta.segment..).map(|(_, segment)| segment) {
         if segment.id() != meta.segment {
@@ -164,28 +147,16 @@ pub(super) fn replay(
             meta.offset = walk.offset;
             meta.next_sequence = walk.sequence;
             if draft.len() >= REPLAY_PAGES_MAX {
-                meta = store_draft(index, &mut draft, meta, sums)?;
+                let full = std::mem::replace(&mut draft, Draft::new(index.pages()));
+                full.write(&mut meta, sums).map_err(|error| failed(error.into()))?;
             }
         }
     }
-    if batches > 0 || draft.is_changed() || meta.items == 0 {
-        meta = store_draft(index, &mut draft, meta, sums)?;
+    if batches > 0 || draft.len() > 0 || meta.items == 0 {
+        draft.write(&mut meta, sums).map_err(|error| failed(error.into()))?;
         index.wait()?;
     }
     Ok((meta, batches))
-}
-
-fn store_draft(
-    index: &BufferedSled,
-    draft: &mut Draft<'_>,
-    meta: Meta,
-    sums: &mut SegmentUsage,
-) -> Result<Meta, OpenError> {
-    let (batch, meta) = draft.finish(meta);
-    index.apply(batch);
-    index.write()?;
-    sums.add(draft);
-    Ok(meta)
 }
 
 fn apply(
@@ -195,21 +166,17 @@ fn apply(
     record: Record<'_>,
 ) -> Result<(), IndexError> {
     let Record { kind, subject, key, value } = record;
-    match kind {
-        Kind::Put => draft.put(subject, key, segment.id(), offset, value.len()),
-        Kind::Delete => draft.delete(subject, key, segment.id(), offset),
-        Kind::Retire => Ok(()),
-    }
+    let item = match kind {
+        Kind::Put => Some(Location::of_value(segment.id(), offset, value.len())),
+        // Without an index entry, no segment holds a value, so no tombstone is needed.
+        Kind::Delete => draft.get(subject, key)?.map(|old| old.deleted_at(segment.id(), offset)),
+        Kind::Retire => return Ok(()),
+    };
+    draft.set(subject, key, item)
 }
 
 pub(super) fn index_failed(dir: &Path, error: IndexError) -> OpenError {
-    let source = match error {
-        IndexError::Sled(source) => source,
-        IndexError::Damaged => {
-            sled::Error::ReportableBug("a page that was just written is damaged".into())
-        }
-    };
-    OpenError::Index { path: dir.to_path_buf(), source }
+    BarrierError::Sled { path: dir.to_path_buf(), source: error.into() }.into()
 }
 
 pub(super) fn corrupt(segment: &Segment, offset: u64, what: &'static str) -> OpenError {

@@ -7,11 +7,12 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::barrier::Barrier;
-use super::buffered::BufferedSled;
 use super::codec::Record;
 use super::error::{Failure, OpenError};
+use super::index::SegmentUsage;
+use super::memtable::Index;
 use super::open::{Damage, IndexState, OpenReport, assemble, remove_directory, sled_config};
-use super::replay::{SegmentUsage, Segments, initial_meta, replay};
+use super::replay::{Segments, initial_meta, replay};
 use super::segment::{Segment, Step, list_segments, segment_path};
 use super::{Store, StoreOptions};
 
@@ -25,7 +26,7 @@ pub(super) fn salvage(
 ) -> Result<(Store, OpenReport), OpenError> {
     let index_dir = dir.join("salvage-index");
     remove_directory(&index_dir)?;
-    let index = BufferedSled::open(sled_config(&options), &index_dir, Barrier::Off)?;
+    let index = Index::open(sled_config(&options), &index_dir, Barrier::Off)?;
     let mut damage = Vec::new();
     let mut segments = Segments::new();
     for id in list_segments(segments_dir, false)? {

@@ -50,6 +50,7 @@ impl MirroredStore {
     }
 
     pub(crate) fn compact_if_needed(&self) -> Result<bool, CommitError> {
+        self.store.flush_index()?;
         self.store.compact_if_needed()
     }
 
