@@ -129,18 +129,24 @@ impl<T: BorshSerialize, const MAX: usize> BorshSerialize for List<T, MAX> {
     fn serialize<W: Write>(&self, writer: &mut W) -> IoResult<()> {
         let length = u16::try_from(self.0.len()).map_err(|_| ErrorKind::InvalidInput)?;
         length.serialize(writer)?;
-        self.0.iter().try_for_each(|value| value.serialize(writer))
+        match T::u8_slice(&self.0) {
+            Some(bytes) => writer.write_all(bytes),
+            None => self.0.iter().try_for_each(|value| value.serialize(writer)),
+        }
     }
 }
 
 impl<T: BorshDeserialize, const MAX: usize> BorshDeserialize for List<T, MAX> {
     fn deserialize_reader<R: Read>(reader: &mut R) -> IoResult<Self> {
-        let length = usize::from(u16::deserialize_reader(reader)?);
-        if length > MAX {
+        let length = u16::deserialize_reader(reader)?;
+        if usize::from(length) > MAX {
             return Err(Error::new(ErrorKind::InvalidData, "list too long"));
         }
-        // Do not preallocate: the length prefix is untrusted.
-        let mut values = Vec::new();
+        if let Some(bytes) = T::vec_from_reader(length.into(), reader)? {
+            return Ok(Self(bytes));
+        }
+        // The length is untrusted, but at most `MAX`.
+        let mut values = Vec::with_capacity(length.into());
         for _ in 0..length {
             values.push(T::deserialize_reader(reader)?);
         }

@@ -105,16 +105,22 @@ pub struct Verifier {
     last: Option<(PublicKey, VerificationKey)>,
     /// Signatures verified in the last batch, each removed when it is looked up.
     ahead: DeterministicMap<Hash, (PublicKey, Signature)>,
-    /// Cache of every signature verified so far. It is `None` unless the verifier was created by
-    /// [`Verifier::remembering`].
-    verified: Option<SortedSet<(Hash, PublicKey, Signature)>>,
+    /// Valid signatures, forgotten all at once when there are `verified_max`.
+    verified: SortedSet<(Hash, PublicKey, Signature)>,
+    verified_max: usize,
 }
 
 impl Verifier {
+    /// Creates a verifier that caches up to `count` valid signatures, for a node that receives the
+    /// same record from several peers.
+    pub fn with_cache(count: usize) -> Self {
+        Self { verified_max: count, ..Self::default() }
+    }
+
     /// Creates a verifier that caches every valid signature, without a size limit. It is meant for
     /// simulations in which many nodes in one process verify the same records.
     pub fn remembering() -> Self {
-        Self { verified: Some(SortedSet::new()), ..Self::default() }
+        Self::with_cache(usize::MAX)
     }
 
     /// Verifies signatures in advance as one batch, and caches them so that later calls to
@@ -156,23 +162,21 @@ impl Verifier {
         id: &Hash,
         signature: &Signature,
     ) -> Result<(), SignatureError> {
-        if self.ahead.swap_remove(id) == Some((*key, *signature))
-            || self.is_cached(key, id, signature)
-        {
-            return Ok(());
+        let is_ahead = self.ahead.swap_remove(id) == Some((*key, *signature));
+        if !is_ahead && !self.is_cached(key, id, signature) {
+            let point = match self.last {
+                Some((last, point)) if last == *key => point,
+                _ => VerificationKey::try_from(key.0).map_err(|_| SignatureError)?,
+            };
+            self.last = Some((*key, point));
+            point.verify(&signature.0.into(), &id.0).map_err(|_| SignatureError)?;
         }
-        let point = match self.last {
-            Some((last, point)) if last == *key => point,
-            _ => VerificationKey::try_from(key.0).map_err(|_| SignatureError)?,
-        };
-        self.last = Some((*key, point));
-        point.verify(&signature.0.into(), &id.0).map_err(|_| SignatureError)?;
         self.cache_verified(&[(*key, *id, *signature)]);
         Ok(())
     }
 
-    /// Verifies many signatures in one batch, skipping any that a verifier created by
-    /// [`Verifier::remembering`] has already verified. `seed` must be unpredictable to the signers.
+    /// Verifies many signatures in one batch, skipping any that are cached.
+    /// `seed` must be unpredictable to the signers.
     ///
     /// # Errors
     /// Returns [`SignatureError`] if any signature is invalid.
@@ -190,14 +194,17 @@ impl Verifier {
         Ok(())
     }
 
-    fn is_cached(&self, key: &PublicKey, id: &Hash, signature: &Signature) -> bool {
-        self.verified.as_ref().is_some_and(|held| held.contains(&(*id, *key, *signature)))
+    /// Returns whether this signature is known to be valid.
+    pub fn is_cached(&self, key: &PublicKey, id: &Hash, signature: &Signature) -> bool {
+        self.verified.contains(&(*id, *key, *signature))
     }
 
     fn cache_verified(&mut self, items: &[(PublicKey, Hash, Signature)]) {
-        if let Some(held) = &mut self.verified {
-            held.extend(items.iter().map(|(key, id, signature)| (*id, *key, *signature)));
+        if self.verified.len() >= self.verified_max {
+            self.verified.clear();
         }
+        let items = items.iter().take(self.verified_max - self.verified.len());
+        self.verified.extend(items.map(|(key, id, signature)| (*id, *key, *signature)));
     }
 }
 

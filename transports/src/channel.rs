@@ -32,24 +32,22 @@ const HANDSHAKE_OVERHEAD_BYTES: usize = 96;
 #[derive(Clone, Zeroize, ZeroizeOnDrop)]
 pub struct LinkKey {
     private: [u8; 32],
-    #[zeroize(skip)]
-    public: [u8; 32],
 }
 
 impl LinkKey {
-    /// Derives the key pair from a private key. Any 32 bytes are valid.
+    /// Wraps a private key. Any 32 bytes are valid.
     pub fn from_bytes(private: [u8; 32]) -> Self {
-        let mut public = [0; 32];
-        if let Some(mut dh) = DefaultResolver.resolve_dh(&DHChoice::Curve25519) {
-            dh.set(&private);
-            public.copy_from_slice(dh.pubkey());
-        }
-        LinkKey { private, public }
+        LinkKey { private }
     }
 
-    /// Returns the public key, which the peer learns in the handshake or knows in advance.
+    /// Computes the public key, which the peer learns in the handshake or knows in advance.
     pub fn public(&self) -> [u8; 32] {
-        self.public
+        let mut public = [0; 32];
+        if let Some(mut dh) = DefaultResolver.resolve_dh(&DHChoice::Curve25519) {
+            dh.set(&self.private);
+            public.copy_from_slice(dh.pubkey());
+        }
+        public
     }
 }
 

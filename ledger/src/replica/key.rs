@@ -1,7 +1,7 @@
 //! Storage keys for records: the bank or author that a record is about, then its type and number. A
 //! newer version of a record overwrites the older one.
 
-use crate::id::{AuthorId, BankNumber, Hash, PublicKey, Serial};
+use crate::id::{AuthorId, BankNumber, Hash, NetworkId, PublicKey, Serial};
 use crate::record::item::{Item, Subject};
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -41,6 +41,15 @@ impl Key {
             Item::Proof(proof) => Key::Proof(proof.author()),
             Item::Entry(entry) => Key::Entry(entry.header().author, entry.id()),
             Item::Receipt(record) => Key::Receipt(record.signer, record.id()),
+        }
+    }
+
+    /// Returns the storage key of an encoded item that is known to be valid. A checkpoint is not
+    /// decoded beyond its author, because it is long.
+    pub fn of_encoded(network: &NetworkId, bytes: &[u8]) -> Option<Self> {
+        match Item::as_checkpoint(bytes) {
+            Some(record) => AuthorId::deserialize(&mut record.get(1..)?).ok().map(Key::Checkpoint),
+            None => Item::decode(network, bytes).ok().as_ref().map(Self::of),
         }
     }
 

@@ -118,6 +118,16 @@ fn caching_valid_signatures_does_not_change_verification_result() {
 }
 
 #[test]
+fn signature_cache_is_bounded_and_off_by_default() {
+    for (mut verifier, cached) in [(Verifier::default(), 0), (Verifier::with_cache(3), 2)] {
+        let items = Vec::from_iter((1..=5).map(honest));
+        items.iter().for_each(|(key, id, signature)| verifier.verify(key, id, signature).unwrap());
+        let is_cached = |(key, id, signature): &&Triple| verifier.is_cached(key, id, signature);
+        assert!(items.iter().filter(is_cached).eq(&items[5 - cached..]));
+    }
+}
+
+#[test]
 fn batch_result_is_independent_of_order() {
     let rows = rows();
     let mut batches = 0;

@@ -30,6 +30,7 @@ use hundi_ledger::record::entry::{Header, Kind, body_hash};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::network::Network;
 use hundi_ledger::record::receipt::{STATEMENT_BYTES, Statement};
+use hundi_ledger::replica::Key;
 use hundi_ledger::request::named;
 use hundi_ledger::seal::{self, ContentKey, OpenError, SealingSecret};
 use hundi_ledger::sign::{self, KeyError, SecretKey, Verifier};
@@ -135,6 +136,7 @@ fn record_vectors_verify_and_round_trip() {
         assert_eq!((kind, &fields), (row["kind"].as_str().unwrap(), &row["fields"]), "{name}");
         assert_eq!(item.id().0, array(&row["id"]), "{name}");
         assert_eq!(item.encode(), bytes, "{name}");
+        assert_eq!(Key::of_encoded(&network, &bytes), Some(Key::of(&item)), "{name}");
         trust.verify(item).unwrap_or_else(|e| panic!("{name}: {e}"));
     }
     let kinds: std::collections::BTreeSet<&str> =

@@ -31,7 +31,8 @@ use hundi_journal::news::{
 };
 use hundi_journal::past::EventHistory;
 use hundi_ledger::id::{AuthorId, BankNumber, NetworkId, PublicKey};
-use hundi_ledger::record::item::{Item, Subject};
+use hundi_ledger::record::item::Item;
+use hundi_ledger::replica::Key;
 use hundi_node_runtime::daemon::Daemon;
 use payees::Payees;
 use std::cmp::Reverse;
@@ -323,9 +324,7 @@ impl PayeeNotifier {
         let room = PUBLISH_ITEMS_MAX.saturating_sub(items.len());
         let (mut all, mut named) = (Vec::new(), BTreeSet::new());
         for item in items {
-            let decoded =
-                (!cards.is_empty()).then(|| Item::decode(&self.network, item).ok()).flatten();
-            if let Some(Subject::Author(payer)) = decoded.map(|it| it.subject())
+            if let Some(payer) = Key::of_encoded(&self.network, item).and_then(|it| it.author())
                 && let Some(card) = cards.get(&payer.key).filter(|card| card.is_named())
                 && named.len() < room
                 && named.insert(payer.key)

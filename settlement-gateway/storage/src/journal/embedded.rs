@@ -25,7 +25,6 @@ use hundi_journal::past::Page;
 use hundi_journal::renewal::RenewalSettings;
 use hundi_ledger::codec;
 use hundi_ledger::id::{NetworkId, PublicKey};
-use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::Key;
 use hundi_ledger::replica::key::subject_bytes;
 use hundi_node_runtime::store::{OpenReport, Store, StoreOptions, VALUE_BYTES_MAX, Write};
@@ -254,7 +253,7 @@ impl Embedded {
     }
 
     fn record_write(&self, record: &[u8]) -> Option<Write> {
-        let (subject, key) = record_location(&Key::of(&Item::decode(&self.network, record).ok()?));
+        let (subject, key) = record_location(&Key::of_encoded(&self.network, record)?);
         Some(Write::Put { subject, key, value: record.to_vec() })
     }
 

@@ -13,7 +13,9 @@ const SIGNATURES_PER_THREAD_MIN: usize = 32;
 static CORES: LazyLock<usize> = LazyLock::new(|| available_parallelism().map_or(1, usize::from));
 
 impl Driver {
-    pub(super) async fn verify_ahead(&mut self, signatures: Vec<(PublicKey, Hash, Signature)>) {
+    pub(super) async fn verify_ahead(&mut self, mut signatures: Vec<(PublicKey, Hash, Signature)>) {
+        let verifier = self.engine.verifier();
+        signatures.retain(|(key, id, signature)| !verifier.is_cached(key, id, signature));
         if signatures.len() < 2 {
             return;
         }
