@@ -32,6 +32,7 @@ use hundi_ledger::id::Hash;
 use hundi_ledger::record::network::Network;
 use hundi_ledger::replica::Shelf;
 use hundi_ledger::request::PaymentRequest;
+use hundi_ledger::sign::Verifier;
 use hundi_transport_ble as ble;
 use hundi_transport_libp2p as libp2p;
 use hundi_transport_websocket as websocket;
@@ -59,6 +60,9 @@ const SPARE_LINKS: usize = 64;
 /// Capacity of the event queue read by the gateway. On overflow, the gateway is told to rescan all
 /// items.
 const EVENTS_MAX: usize = 16 * 1024;
+/// A gateway gets a payment from its payer, its payee and carriers, often within seconds. This many
+/// signatures take 2 MB.
+const CACHED_SIGNATURES_MAX: usize = 8_192;
 
 /// Daemon configuration.
 #[derive(Debug)]
@@ -227,7 +231,8 @@ impl Daemon {
     ) -> StartResult {
         let (store, report) = Store::open(&config.store, store)?;
         tracing::info!(?report, "store open");
-        if config.engine.intake && config.keys.is_none() {
+        let has_bank = config.engine.intake && config.keys.is_none();
+        if has_bank {
             store.defer_index_syncs();
         }
         if config.keys.is_some() && restore_detection::is_copied_wallet(store.dir())? {
@@ -242,13 +247,16 @@ impl Daemon {
         let rebuilt = matches!(report.index, IndexState::Rebuilt { .. });
         let sound = !rebuilt && report.damage.is_empty();
         let links = u32::try_from(config.engine.links + SPARE_LINKS).unwrap_or(u32::MAX);
-        let engine = storage_adapter::open_engine(
+        let mut engine = storage_adapter::open_engine(
             config.engine,
             config.network,
             config.keys,
             &store,
             sound,
         )?;
+        if has_bank {
+            *engine.verifier() = Verifier::with_cache(CACHED_SIGNATURES_MAX);
+        }
         let is_box = engine.is_box();
         let tag = &network_id.to_string()[..16];
         let mut transport = libp2p::Config::new(tag, config.listen);
@@ -270,7 +278,7 @@ impl Daemon {
         let (event_sender, listener) = mpsc::channel(EVENTS_MAX);
         let missed = Arc::new(AtomicBool::new(false));
         let driver = Driver::new(
-            engine,
+            (engine, has_bank),
             store,
             config.free_bytes_min,
             transports,
@@ -368,7 +376,7 @@ impl Daemon {
     }
 
     /// Like [`ask::Publish`](hundi_engine::ask::Publish), for records that this process's bank has
-    /// just signed. Their signatures are not verified again.
+    /// just signed. Their signatures are not verified again, and it returns before they are durable.
     ///
     /// # Errors
     /// Fails if the daemon has stopped.

@@ -2,20 +2,20 @@
 //! in order, deferring those that depend on a write until it is durable.
 
 mod bluetooth;
+mod network;
 mod route_log;
 mod verify;
 
 use super::bluetooth::{AdvertisedSession, BleChannels, BleCommand};
 use super::gossip::{self, Gossip};
-use super::links::{Carrier, Links, Peer, Transports};
+use super::links::{Links, Peer, Transports};
 use super::persist::{self, Batch, Report};
 use super::storage_adapter::Overlay;
-use super::{Clock, DaemonEvent, Remote, Stopped, StoreFailed, Uplinks};
+use super::{Clock, DaemonEvent, Stopped, StoreFailed, Uplinks};
 use crate::disk;
 use crate::store::{ReadError, Store};
 use bluetooth::BluetoothState;
 use hundi_engine::ask;
-use hundi_engine::control::LinkRole;
 use hundi_engine::{
     Acceptance, Answer, Command, Control, Engine, Event, Input, LinkId, LinkKind, Output, Outputs,
     Payload,
@@ -27,7 +27,7 @@ use hundi_transport_ble as ble;
 use hundi_transport_libp2p as libp2p;
 use hundi_transport_websocket as websocket;
 use hundi_transports::ble::hint::Session;
-use hundi_transports::link::{LinkEvent, LinkInfo};
+use hundi_transports::link::LinkInfo;
 use std::collections::{HashMap, VecDeque};
 use std::convert::Infallible;
 use std::net::SocketAddr;
@@ -37,15 +37,13 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
-/// Maximum number of gossip messages awaiting validation by the engine.
-const GOSSIP_WAITING_MAX: usize = 4096;
-
-/// Number of peers from other hundi networks that are remembered, to help diagnose a node without
-/// peers.
-const FOREIGN_PEERS_MAX: usize = 8;
 /// Maximum number of queued events handled as one batch. Batches of a few dozen halve signature
 /// verification time, and this cap delays store reports by only a few milliseconds.
 const EVENT_BATCH_MAX: usize = 128;
+
+/// How long a gateway's writes wait for their commit. Its bank decides a payment meanwhile, so one
+/// sync takes the outcome and the receipt, and the entry is never written.
+const GATEWAY_COMMIT_DELAY: Duration = Duration::from_millis(20);
 
 /// Interval between free-space checks while the disk is full.
 const DISK_FULL_POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -109,6 +107,8 @@ pub(super) struct Driver {
     pub(super) counters: Arc<Counters>,
     /// Whether this node is a gateway that sends each peer only the records that concern it.
     filters: bool,
+    /// Whether events go to a bank. It has its own durable store, so they wait for no write.
+    has_bank: bool,
     clock: Clock,
     gossip: mpsc::Sender<Gossip>,
     batches: mpsc::Sender<Batch>,
@@ -143,7 +143,7 @@ pub(super) struct Driver {
 
 impl Driver {
     pub(super) fn new(
-        engine: Engine,
+        (engine, has_bank): (Engine, bool),
         store: Arc<Store>,
         free_bytes_min: u64,
         transports: Transports,
@@ -151,7 +151,8 @@ impl Driver {
         event_sender: mpsc::Sender<DaemonEvent>,
         missed: Arc<AtomicBool>,
     ) -> Self {
-        let (batches, reports) = persist::start(Arc::clone(&store));
+        let delay = if has_bank { GATEWAY_COMMIT_DELAY } else { Duration::ZERO };
+        let (batches, reports) = persist::start(Arc::clone(&store), delay);
         let gossip = gossip::start(transports.libp2p.clone());
         Self {
             engine,
@@ -163,6 +164,7 @@ impl Driver {
             uplinks: Uplinks::default(),
             counters: Arc::default(),
             filters: false,
+            has_bank,
             clock: Clock::default(),
             gossip,
             batches,
@@ -219,11 +221,11 @@ impl Driver {
         mut inbox: mpsc::Receiver<Request>,
     ) -> Result<(), StoreFailed> {
         self.input(Input::Tick).await;
-        while self.ended.is_none() {
+        while self.ended.is_none() || self.durable < self.requested {
             self.update_advertising();
             // While the disk is full, stop reading from peers; back-pressure propagates to the
             // senders.
-            let hears = self.has_free_space();
+            let hears = self.ended.is_none() && self.has_free_space();
             let wait = Duration::from_secs(self.advertising_due_s().unwrap_or(60).min(60));
             let later = Instant::now() + if hears { wait } else { DISK_FULL_POLL_INTERVAL };
             let wake = self.wake_at.filter(|_| hears).map_or(later, |at| at.min(later));
@@ -243,7 +245,7 @@ impl Driver {
                     }
                     None => return Ok(()),
                 },
-                request = inbox.recv() => match request {
+                request = inbox.recv(), if self.ended.is_none() => match request {
                     None => return Ok(()),
                     Some(request) => self.handle_request(request).await,
                 },
@@ -368,124 +370,11 @@ impl Driver {
         self.input(Input::LinkDown { link }).await;
     }
 
-    async fn handle_libp2p_events(&mut self, events: Vec<libp2p::Event>) {
-        let items = events.iter().filter_map(|event| match event {
-            libp2p::Event::Message { bytes, .. } => bytes.strip_prefix(&[TAG_ITEM]),
-            libp2p::Event::Gossip { bytes, .. } => Some(bytes.as_slice()),
-            _ => None,
-        });
-        self.verify_ahead(self.engine.upcoming_signatures(items, &self.overlay)).await;
-        for event in events {
-            self.handle_libp2p_event(event).await;
-        }
-    }
-
-    async fn handle_libp2p_event(&mut self, event: libp2p::Event) {
-        match event {
-            libp2p::Event::Listening { address } => self.listening.push(address),
-            libp2p::Event::ListeningStopped { address } => {
-                self.listening.retain(|held| *held != address);
-            }
-            libp2p::Event::LinkUp { info, remote, .. } => {
-                let link = Carrier::Libp2p.engine_link_id(info.link);
-                self.mark_if_listed(info.link).await;
-                self.link_up(link, remote.to_string(), info, LinkKind::Gossip).await;
-            }
-            libp2p::Event::LinkDown { link, .. } => {
-                self.link_down(Carrier::Libp2p.engine_link_id(link)).await;
-            }
-            libp2p::Event::Message { link, bytes } => {
-                self.mark_if_listed(link).await;
-                let link = Carrier::Libp2p.engine_link_id(link);
-                self.input(Input::Message { link, bytes }).await;
-            }
-            // Do not forward gossip: it would bypass a gateway's per-peer filter, or spread records
-            // beyond the local replication group (village). Handle it as a direct message instead.
-            libp2p::Event::Gossip { message, bytes, link: Some(link) }
-                if !self.engine.gossips() =>
-            {
-                self.gossip(Gossip::Validate(message, libp2p::Acceptance::Ignore));
-                let (link, bytes) =
-                    (Carrier::Libp2p.engine_link_id(link), [&[TAG_ITEM], &*bytes].concat());
-                if !self.engine.is_foreign(link) {
-                    self.input(Input::Message { link, bytes }).await;
-                }
-            }
-            libp2p::Event::Gossip { message, bytes, link } => {
-                if self.waiting.len() >= GOSSIP_WAITING_MAX {
-                    self.counters.gossip.fetch_add(1, Ordering::Relaxed);
-                    return; // Not validated, so not forwarded; a later sync fetches it.
-                }
-                self.gossip_handles += 1;
-                let handle = self.gossip_handles;
-                self.waiting.insert(handle, message);
-                self.source = link.map(|link| Carrier::Libp2p.engine_link_id(link));
-                self.input(Input::Gossip { handle, bytes }).await;
-            }
-            libp2p::Event::OtherNetwork { address } => {
-                tracing::info!(%address, "the peer belongs to another network");
-                self.foreign_peers.retain(|held| *held != address);
-                self.foreign_peers.push_back(address);
-                if self.foreign_peers.len() > FOREIGN_PEERS_MAX {
-                    self.foreign_peers.pop_front();
-                }
-            }
-            libp2p::Event::DialFailed { address, reason } => {
-                tracing::debug!(%address, reason, "dial failed");
-            }
-        }
-    }
-
-    async fn handle_socket_events(&mut self, events: Vec<LinkEvent>) {
-        let items = Vec::from_iter(events.iter().filter_map(|event| match event {
-            LinkEvent::Message { bytes, .. } => Engine::item_of(bytes),
-            _ => None,
-        }));
-        let items = items.iter().map(|item| &item[..]);
-        self.verify_ahead(self.engine.upcoming_signatures(items, &self.overlay)).await;
-        for event in events {
-            match event {
-                LinkEvent::Up(info) => {
-                    let link = Carrier::Socket.engine_link_id(info.link);
-                    let (address, kind) = match self.uplinks.remote(link) {
-                        Some(Remote::Bank) => (Peer::BANK, LinkKind::Mesh),
-                        Some(Remote::Box(_)) => ("box", LinkKind::Post),
-                        None if self.engine.is_box() => (Peer::PAGE, LinkKind::Post),
-                        None => (Peer::PAGE, LinkKind::Bank),
-                    };
-                    if address == Peer::BANK {
-                        self.control(Control::Role { link, role: LinkRole::Uplink }).await;
-                    }
-                    self.link_up(link, address.to_owned(), info, kind).await;
-                }
-                LinkEvent::Message { link, bytes } => {
-                    self.input(Input::Message {
-                        link: Carrier::Socket.engine_link_id(link),
-                        bytes,
-                    })
-                    .await;
-                }
-                LinkEvent::Down { link, .. } => {
-                    self.link_down(Carrier::Socket.engine_link_id(link)).await;
-                }
-            }
-        }
-    }
-
     async fn link_up(&mut self, link: LinkId, address: String, info: LinkInfo, kind: LinkKind) {
         route_log::link_up(link, &address, &info);
         self.links.up(link, address);
         let (handshake_hash, initiator) = (info.handshake_hash.0, info.initiator);
         self.input(Input::LinkUp { link, handshake_hash, initiator, kind }).await;
-    }
-
-    /// Notifies the engine, once per link, that the peer is in the configured peer list. The list
-    /// may be set after the link has come up.
-    async fn mark_if_listed(&mut self, link: hundi_transports::link::LinkId) {
-        if self.links.take_newly_listed(link) {
-            let link = Carrier::Libp2p.engine_link_id(link);
-            self.control(Control::Role { link, role: LinkRole::Listed }).await;
-        }
     }
 
     async fn link_down(&mut self, link: LinkId) {
@@ -553,6 +442,8 @@ impl Driver {
                 tracing::info!(link = link.0, ?reason, "closing a link");
                 self.links.close(link);
             }
+            // The bank's cursor follows its records into the store, so it need not wait for them.
+            Output::Answer { id, answer, .. } if self.is_publishing_own => self.answer(id, answer),
             Output::Answer { after, id, answer } => {
                 self.defer(after, Some(Action::Answer(id, answer)));
             }
@@ -567,7 +458,10 @@ impl Driver {
                     Event::Intake { bytes } => Some(bytes.clone()),
                     _ => None,
                 };
-                self.defer(after, Some(Action::Event(event, item)));
+                match self.has_bank {
+                    true => self.emit_event(event, item),
+                    false => self.defer(after, Some(Action::Event(event, item))),
+                }
             }
             Output::WakeAt { ms } => {
                 let wait = Duration::from_millis(ms.saturating_sub(self.clock.now_ms()));
@@ -612,15 +506,17 @@ impl Driver {
                         self.gossip(Gossip::Validate(message, verdict_of(verdict)));
                     }
                 }
-                Action::Answer(id, answer) => {
-                    if let Some(reply) = self.answers.remove(&id) {
-                        drop(reply.send(answer)); // The caller may have gone away.
-                    }
-                }
+                Action::Answer(id, answer) => self.answer(id, answer),
                 Action::Reply(tell) => tell(),
                 Action::Bluetooth(ask) => self.send_ble_command(ask),
                 Action::Event(event, item) => self.emit_event(event, item),
             }
+        }
+    }
+
+    fn answer(&mut self, id: u64, answer: Answer) {
+        if let Some(reply) = self.answers.remove(&id) {
+            drop(reply.send(answer)); // The caller may have gone away.
         }
     }
 

@@ -9,6 +9,7 @@ use hundi_engine::{SUMMARIES_MARKER_KEY, is_outbox_key, is_summary_key};
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::thread;
+use std::time::Duration;
 use tokio::sync::mpsc;
 
 /// Capacity of the queue of write batches. The engine keeps running while they wait; a full queue
@@ -30,6 +31,9 @@ const WRITE_OVERHEAD_BYTES: usize = 16;
 /// How many writes of the outbox may wait for the next commit.
 const POSTPONED_WRITES_MAX: usize = 1024;
 
+/// A batch of this size is worth a commit of its own, and so waits for no others.
+const LARGE_BATCH_BYTES: usize = 256 << 10;
+
 /// A commit result sent from the writer thread to the event loop.
 pub(super) enum Report {
     /// All batches up to this number are durable.
@@ -41,12 +45,16 @@ pub(super) enum Report {
 /// A write batch: its number and its writes.
 pub(super) type Batch = (u64, Vec<Write>);
 
-/// Starts the writer thread, which exits when the returned sender is dropped.
-pub(super) fn start(store: Arc<Store>) -> (mpsc::Sender<Batch>, mpsc::Receiver<Report>) {
+/// Starts the writer thread, which exits when the returned sender is dropped. A batch waits for
+/// `delay`, so that later ones can share its commit.
+pub(super) fn start(
+    store: Arc<Store>,
+    delay: Duration,
+) -> (mpsc::Sender<Batch>, mpsc::Receiver<Report>) {
     let (batches, inbox) = mpsc::channel(QUEUE_MAX);
     let (outbox, reports) = mpsc::channel(QUEUE_MAX);
     thread::spawn(move || {
-        if let Err(error) = run(&store, inbox, &outbox) {
+        if let Err(error) = run(&store, delay, inbox, &outbox) {
             // Sending fails only if the daemon has exited.
             drop(outbox.blocking_send(Report::Failed(error)));
         }
@@ -56,6 +64,7 @@ pub(super) fn start(store: Arc<Store>) -> (mpsc::Sender<Batch>, mpsc::Receiver<R
 
 fn run(
     store: &Store,
+    delay: Duration,
     mut inbox: mpsc::Receiver<Batch>,
     outbox: &mpsc::Sender<Report>,
 ) -> Result<(), CommitError> {
@@ -83,6 +92,9 @@ fn run(
         let Some((mut number, first)) = inbox.blocking_recv() else { return Ok(()) };
         writes.extend(first);
         let mut bytes = size(&writes);
+        if bytes < LARGE_BATCH_BYTES && inbox.len() < QUEUE_MAX / 2 {
+            thread::sleep(delay);
+        }
         // Group commit: merge batches that have queued up in the meantime.
         while writes.len() < GROUP_WRITES_MAX && bytes < GROUP_BYTES_MAX {
             let Ok((later, more)) = inbox.try_recv() else { break };
@@ -199,7 +211,7 @@ mod tests {
         assert!(store.stats().unwrap().segments > 20);
         drop(store);
         let store = open(&dir);
-        let _writer = start(Arc::clone(&store));
+        let _writer = start(Arc::clone(&store), Duration::ZERO);
         let is_compact = || {
             store
                 .stats()
@@ -226,7 +238,7 @@ mod tests {
         let obsolete = bytes.windows(1_000).position(|it| it == [7; 1_000]).unwrap();
         bytes[obsolete] = 0;
         std::fs::write(&first, bytes).unwrap();
-        let (batches, mut reports) = start(open(&dir));
+        let (batches, mut reports) = start(open(&dir), Duration::ZERO);
         for number in 1..=1_000 {
             batches.blocking_send((number, vec![put(b"log", 2_000)])).unwrap();
             assert!(matches!(reports.blocking_recv(), Some(Report::Durable(it)) if it == number));
@@ -239,7 +251,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let store = open(&dir);
         let cursor = || store.get(STATE_SUBJECT, CURSOR).unwrap().map(|it| it.len());
-        let (batches, mut reports) = start(Arc::clone(&store));
+        let (batches, mut reports) = start(Arc::clone(&store), Duration::ZERO);
         let steps = [(put(CURSOR, 1), None), (put(b"log", 1), Some(1)), (put(CURSOR, 2), Some(1))];
         for (number, (write, stored)) in (1..).zip(steps) {
             batches.blocking_send((number, vec![write])).unwrap();
@@ -258,7 +270,7 @@ mod tests {
         };
         let count = BATCH_BYTES_MAX / 8_192;
         let writes = [put(b"log", 1), put(b"log", 2)].into_iter().chain((0..count).map(summary));
-        let (batches, mut reports) = start(Arc::clone(&store));
+        let (batches, mut reports) = start(Arc::clone(&store), Duration::ZERO);
         batches.blocking_send((1, writes.collect())).unwrap();
         assert!(matches!(reports.blocking_recv(), Some(Report::Durable(1))));
         assert_eq!(store.keys(STATE_SUBJECT).unwrap().len(), count + 2);

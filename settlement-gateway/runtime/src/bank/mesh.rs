@@ -34,6 +34,9 @@ use tracing::Instrument;
 /// connections between pages.
 const RESCAN_PAGE_ITEMS: usize = 1_024;
 
+/// The least time between two batches, so that a busy bank signs and commits many payments at once.
+const BATCH_INTERVAL: Duration = Duration::from_millis(5);
+
 /// Task that submits offline payments and other signed messages from the peer-to-peer network to
 /// the thread that owns the books.
 #[derive(Debug)]
@@ -105,7 +108,7 @@ impl Intake {
     async fn listen(self, mut listener: Listener) {
         let mut rescan_at = Instant::now() + self.rescan;
         let mut retries = Retries::new(self.rescan);
-        let mut uploading = Uploading::new();
+        let (mut uploading, mut batch_at) = (Uploading::new(), Instant::now());
         // The start has just submitted the backlog.
         self.monitor.jobs.record("intake", None);
         loop {
@@ -120,6 +123,10 @@ impl Intake {
             let submitted = tokio::select! {
                 daemon_event = listener.events.recv() => {
                     let Some(daemon_event) = daemon_event else { return };
+                    if Instant::now() < batch_at {
+                        tokio::time::sleep_until(batch_at).await;
+                    }
+                    batch_at = Instant::now() + BATCH_INTERVAL;
                     let mut batch = Batch::new(&self.network);
                     self.collect_event(daemon_event, &mut uploading, &mut batch);
                     while !batch.submission.is_full() {
