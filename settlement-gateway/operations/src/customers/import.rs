@@ -35,12 +35,12 @@ use tokio::sync::Mutex;
 
 pub const PATH: &str = "/v1/imports/members";
 pub const PRINTED_PATH: &str = "/v1/imports/members/printed";
-/// The most rows or invitations in a request.
-pub const ROWS_MAX: usize = 200;
+/// The most rows or invitations in a request. The rows of a batch share the pages that it writes.
+pub const ROWS_MAX: usize = 1_000;
 /// The longest life of an invitation.
 pub const VALID_DAYS_MAX: u16 = 90;
 /// Room for [`ROWS_MAX`] rows of long names in any script.
-const BODY_BYTES_MAX: usize = 4 << 20;
+const BODY_BYTES_MAX: usize = 8 << 20;
 /// Few enough to leave the core and the rail's calls to customers.
 const CONCURRENT_ROWS: usize = 8;
 

@@ -17,6 +17,8 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 const VALID_DAYS: u16 = 14;
+/// The size of a batch with savings accounts, each of which waits for the core.
+const LINKED_ROWS_MAX: usize = 200;
 const FOLDER: &str = "invitations";
 const PROGRESS_EVERY: Duration = Duration::from_secs(2);
 
@@ -113,7 +115,8 @@ fn send(
     outcomes: &mut Vec<MemberOutcome>,
 ) -> Result<(), Failure> {
     let (mut first_rows, mut told) = (HashMap::new(), None::<Instant>);
-    for part in rows.chunks(ROWS_MAX) {
+    let links = rows.iter().any(|it| it.savings.is_some());
+    for part in rows.chunks(if links { LINKED_ROWS_MAX } else { ROWS_MAX }) {
         let batch = MemberBatch { rows: part.to_vec(), ..options.clone() };
         let done: MemberBatchOutcome = client.post(PATH, &batch)?;
         for (row, mut outcome) in part.iter().zip(done.rows) {

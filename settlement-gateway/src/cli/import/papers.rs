@@ -4,7 +4,7 @@
 //! A file gets its name only after that mark: every named file holds invitations that work.
 
 use anyhow::{Context, anyhow};
-use hundi_gateway_operations::customers::import::{PRINTED_PATH, ROWS_MAX};
+use hundi_gateway_operations::customers::import::PRINTED_PATH;
 use hundi_gateway_operations::dto::members::{MemberInvitation, PrintedInvitations};
 use hundi_node::client::Client;
 use hundi_node::command_line::Failure;
@@ -19,6 +19,8 @@ use std::path::{Path, PathBuf};
 const TEMPLATE: &str = include_str!("papers.html");
 /// The file whose invitations may not be marked yet. Its first line lists their IDs.
 const UNFINISHED: &str = ".unfinished";
+/// Fifty pages.
+const SLIPS_PER_FILE: usize = 200;
 /// A longer name is printed smaller.
 const LARGE_NAME_CHARS_MAX: usize = 50;
 
@@ -94,7 +96,7 @@ impl<'a> Papers<'a> {
         // A member's second row has replaced the invitation of the first.
         self.slips.retain(|it| it.account != account);
         self.slips.push(Slip { account: account.to_owned(), id, html });
-        if self.slips.len() == ROWS_MAX { self.flush() } else { Ok(()) }
+        if self.slips.len() == SLIPS_PER_FILE { self.flush() } else { Ok(()) }
     }
 
     /// Writes the invitations that were added since the last file.

@@ -22,6 +22,12 @@ const BUSY_TIMEOUT: Duration = Duration::from_secs(10);
 /// More than the distinct statements of a payment and a renewal. The default is 16.
 const CACHED_STATEMENTS_MAX: usize = 128;
 
+/// Room for the pages that a batch of imported members changes. The default is 2 MiB.
+const CACHE_KIB: i64 = 32 << 10;
+/// The length of the log at which it is checkpointed. At the default of 1,000, each batch of an
+/// import would be written twice.
+const LOG_PAGES_MAX: u32 = 8_000;
+
 /// A customer database stored in a SQLite file.
 #[derive(Debug)]
 pub struct Sqlite {
@@ -136,7 +142,9 @@ pub(crate) fn configure(connection: &Connection) -> Result<(), Error> {
     // Otherwise SQLite compiles a query again whenever its `LIMIT` parameter is bound.
     connection.set_db_config(rusqlite::config::DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
     connection.busy_timeout(BUSY_TIMEOUT)?;
+    connection.pragma_update(None, "cache_size", -CACHE_KIB)?;
     connection.pragma_update(None, "journal_mode", "WAL")?;
+    connection.pragma_update(None, "wal_autocheckpoint", LOG_PAGES_MAX)?;
     connection.pragma_update(None, "synchronous", "FULL")?;
     connection.pragma_update(None, "secure_delete", "ON")
 }
