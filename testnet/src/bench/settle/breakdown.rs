@@ -17,6 +17,8 @@ pub struct Split {
     pub payments: u64,
     /// Journal events appended.
     pub events: u64,
+    /// Queries answered meanwhile by the gateways that only read.
+    pub reads: u64,
     /// Time from the first submission to the last response.
     pub wall: Duration,
     /// Time that each gateway spent holding the journal's write lock.
@@ -43,6 +45,7 @@ impl Split {
             "per_s": self.per_s(),
             "ratio": ratio(self.per_s()),
             "events": self.events,
+            "reads_per_s": quotient(u128::from(self.reads) * 1_000_000_000, self.wall.as_nanos()),
             "payments_per_turn": self.payments / turns.max(1),
             "catching_up_us": each(self.lock_time(|lock| lock.catching_up)),
             "deciding_us": each(self.lock_time(|lock| lock.deciding)),
@@ -101,7 +104,7 @@ mod tests {
         let [gateways_cpu, postgres_cpu] = cpu.map(Duration::from_secs);
         let locks = vec![LockTimes { turns: 100, catching_up, deciding, committing }; gateways];
         let (payments, wall) = (1_000_000, Duration::from_secs(wall));
-        Split { payments, events: payments, wall, locks, gateways_cpu, postgres_cpu }
+        Split { payments, events: payments, reads: 0, wall, locks, gateways_cpu, postgres_cpu }
     }
 
     #[test]

@@ -22,6 +22,7 @@ use hundi_people::BANK;
 use serde_json::{Map, Value, json};
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
 use tokio::sync::mpsc;
@@ -43,7 +44,9 @@ pub(super) const RUNS: u32 = 3;
 const INITIAL_EVENTS_PER_COMMIT: usize = 4_096;
 /// Capacity of the queue of record batches awaiting publication, as in a gateway.
 const PUBLISH_QUEUE: usize = 64;
-/// Pause between the queries of a gateway that only reads.
+/// The clients of a gateway that only reads.
+const READERS: usize = 64;
+/// Pause between the queries of each.
 const READ_PAUSE: Duration = Duration::from_millis(2);
 
 /// How payments are assigned to gateways.
@@ -247,7 +250,9 @@ impl<'a> Gateways<'a> {
         self.runtime.block_on(async { banks[0].begin_signing().await });
         let postgres_before = family_cpu(self.server.pid())?;
         let (cpu_before_ns, from) = (process_ns(), Instant::now());
-        let readers = banks[writers..].iter().map(|it| self.runtime.spawn(read(it.clone())));
+        let reads = Arc::new(AtomicU64::new(0));
+        let readers = banks[writers..].iter().flat_map(|it| [it; READERS]);
+        let readers = readers.map(|it| self.runtime.spawn(read(it.clone(), Arc::clone(&reads))));
         let readers = Vec::from_iter(readers);
         let served = banks[..writers].chunks(writers / queues.len()).zip(queues);
         let loads = try_join_all(served.map(|(banks, queue)| load::distribute(banks, queue)));
@@ -256,6 +261,7 @@ impl<'a> Gateways<'a> {
         let split = Split {
             payments,
             events: 0,
+            reads: reads.load(Ordering::Relaxed),
             wall: from.elapsed(),
             locks: stores.into_iter().map(|store| store.lock_times()).collect(),
             gateways_cpu: Duration::from_nanos(process_ns().saturating_sub(cpu_before_ns)),
@@ -307,8 +313,9 @@ impl<'a> Gateways<'a> {
 }
 
 /// Queries a gateway until it stops. Each query first applies the other gateways' commits.
-async fn read(bank: BankHandle) {
+async fn read(bank: BankHandle, answered: Arc<AtomicU64>) {
     while bank.ask(|it| it.events()).await.is_ok() {
+        answered.fetch_add(1, Ordering::Relaxed);
         tokio::time::sleep(READ_PAUSE).await;
     }
 }

@@ -14,8 +14,15 @@ use crate::town::report::{Report, Table};
 use serde_json::{Map, Value, json};
 
 /// Columns of the tables about gateways that share a journal.
-const GATEWAY_RATES: [&str; 6] =
-    ["gateways", "routing", "per_s as payments/s", "ratio", "payments_per_turn", "events"];
+const GATEWAY_RATES: [&str; 7] = [
+    "gateways",
+    "routing",
+    "per_s as payments/s",
+    "ratio",
+    "payments_per_turn",
+    "events",
+    "reads_per_s",
+];
 const GATEWAY_TIMES: [&str; 8] = [
     "gateways",
     "routing",
