@@ -131,13 +131,16 @@ impl Rebuild<'_, '_> {
     /// Replays entries that no checkpoint covers. Refunds and undecryptable payments may have been
     /// pending, so they count as on time. Any other entry would have had an outcome immediately, so
     /// it is treated as a new submission. So is a refund whose wait would be over: replayed on
-    /// time, it would be rejected before its original could follow.
+    /// time, it would be rejected before its original could follow. And so is a payment whose
+    /// deadline this journal has passed: it would be rejected before its key could follow.
     pub(super) fn replay_unlisted(&mut self) {
         for (in_time, held) in mem::take(&mut self.unsaid) {
-            let kind = held.entry.header().kind;
+            let Header { kind, author, serial, .. } = *held.entry.header();
+            let grant = self.work.bank.find_grant(&author.key, serial);
+            let is_late = grant.is_some_and(|it| it.claims_ended);
             let may_wait = self.until <= in_time.saturating_add(DISCLOSURE_SECONDS);
             if kind == Kind::REFUND && may_wait
-                || kind == Kind::PAYMENT && !self.work.opens(&held.entry)
+                || kind == Kind::PAYMENT && !is_late && !self.work.opens(&held.entry)
             {
                 self.work.set_time(in_time);
                 self.replay_entry(held, None);

@@ -8,7 +8,7 @@ use hundi_journal::event::Event;
 use hundi_journal::input::{Input, OperationKind};
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::item::Item;
-use hundi_ledger::record::receipt::PayeeVerdict::RefusedDeclined;
+use hundi_ledger::record::receipt::PayeeVerdict::{Accepted, RefusedDeclined};
 
 const DAY: u64 = 86_400;
 
@@ -152,5 +152,22 @@ fn rebuild_lets_a_late_refund_wait_for_its_original() {
         world.submit_one(&sale.item);
         assert_eq!(world.outcome(&refund), Some(Outcome::Settled));
         assert_eq!(balances(world), [91, 109, 0, 0]);
+    }
+}
+
+/// The bank has only deferred the payment, until its payee discloses the key.
+#[test]
+fn rebuild_lets_a_late_payment_wait_for_its_key() {
+    let mut lost = World::new();
+    let ((payer, mut log), shop) = (lost.payer(1, 100), lost.enrol(customer(2), 2));
+    let sale = log.pay_unopenable(&payer, &shop, 30);
+    lost.tick_at(CLAIM_UNTIL + 30 * DAY);
+    let mut world = restore(&lost.events, lost.now);
+    lost.submit_one(&sale.item);
+    rebuild_from(&mut world, &lost, &[signed_by(&lost), vec![sale.item.clone()]].concat());
+    for world in [&mut lost, &mut world] {
+        world.submit(&[&receipt(&shop, &sale, Accepted, 0), &sale.item]);
+        assert_eq!(world.outcome(&sale), Some(Outcome::Settled));
+        assert_eq!(balances(world), [70, 30, 0, 0]);
     }
 }
