@@ -160,7 +160,7 @@ impl State {
             carry_to: carry_to.min(window),
             salt,
             frontier: gap.map_or(author.frontier(), |gap| gap.frontier),
-            live: List::new(author.live()).ok()?,
+            live: List::new(author.live(&self.entries)).ok()?,
             names: List::new(names).ok()?,
         })
     }

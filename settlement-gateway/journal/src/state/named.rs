@@ -1,17 +1,19 @@
 //! Checkpoint contents: an author's grant totals and listed entry outcomes.
 
-use crate::state::{Author, ListedOutcome};
+use crate::state::{Author, EntryState, GrantState, ListedOutcome};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 use hundi_ledger::id::{Hash, Serial};
 use hundi_ledger::limits::{CARRY_WINDOW, LIVE_SERIALS_MAX, NAMES_MAX};
+use hundi_ledger::money::Amount;
 use hundi_ledger::record::checkpoint::{LiveGrant, Name, tags};
+use hundi_ledger::record::entry::Class;
 
 impl Author {
     /// Returns the spending totals of active grants, for a checkpoint. A grant that the device has
     /// ended is reported as fully spent, so that payees accept nothing more under it.
-    pub(crate) fn live(&self) -> Vec<LiveGrant> {
+    pub(crate) fn live(&self, entries: &BTreeMap<Hash, EntryState>) -> Vec<LiveGrant> {
         let alive = self.grants.values().filter(|grant| !grant.ended);
         // Payees refuse every grant before one that has spending, so the newest ended grant stands
         // in for older ones that do not fit.
@@ -22,7 +24,7 @@ impl Author {
                 let live = LiveGrant {
                     serial,
                     total: if has_ended { it.grant.limit } else { it.frontier_total },
-                    settled: it.settled.add(it.missing).unwrap_or(it.settled),
+                    settled: it.settled.add(self.identifiable(it, entries)).unwrap_or(it.settled),
                 };
                 let rank = if Some(serial) == last_ended { u32::MAX - 1 } else { it.grant.expiry };
                 (if has_ended { rank } else { u32::MAX }, live)
@@ -36,6 +38,22 @@ impl Author {
             alive.sort_by_key(|(_, live)| live.serial);
         }
         alive.into_iter().map(|(_, live)| live).collect()
+    }
+
+    /// Returns the part of a grant's missing amount that lies behind the frontier. A checkpoint
+    /// cannot list the other lost entries. If it stated their amount, a bank that recovered it would
+    /// keep that money from everybody, including their payees.
+    fn identifiable(&self, grant: &GrantState, entries: &BTreeMap<Hash, EntryState>) -> Amount {
+        // A double spender's total at the frontier does not bound what was settled.
+        if grant.missing.is_zero() || self.proof.is_some() {
+            return grant.missing;
+        }
+        let beyond = (Class::Money, self.undecided_from())..=(Class::Money, u32::MAX);
+        let beyond = self.index.range(beyond).flat_map(|(_, ids)| ids);
+        let beyond = beyond.filter_map(|id| entries.get(id));
+        let own = beyond.filter(|it| it.claim.serial == grant.grant.serial);
+        let behind = own.fold(grant.settled, |left, it| left.sub(it.paid).unwrap_or_default());
+        grant.missing.min(grant.frontier_total.sub(behind).unwrap_or_default())
     }
 
     /// Returns the outcomes to list in a checkpoint, highest priority first: those beyond a gap in

@@ -340,6 +340,24 @@ fn payment_settled_before_two_restores_is_still_paid() {
     }
 }
 
+/// The payment was settled beyond a gap, so the second journal's checkpoint cannot identify it.
+#[test]
+fn second_restore_keeps_no_money_for_an_unidentifiable_payment() {
+    let (mut world, payer, mut log, [payee, _], mut second) = village(100);
+    let mut third = Restored::of(&world);
+    let made = [5, 10, 60].map(|sum| log.pay(&payer, &payee, sum));
+    assert!(world.submit(&[&made[0].item, &made[2].item]).iter().all(settled));
+    second.meet(&world, &payer);
+    third.submit(START, &[&second.records.pop().unwrap()]);
+    third.handle(START, Input::Resume);
+    let kept = third.bank.grant(&payer.key(), Serial(1)).unwrap().missing;
+    third.submit(START, &made.each_ref().map(|it| &it.item[..]));
+    assert_eq!(made.each_ref().map(|it| third.outcome(it)), [Some(Outcome::Settled); 3]);
+    assert_eq!(kept, amount(5));
+    third.handle(CLAIM_UNTIL, Input::Tick);
+    assert_eq!(third.held([1, 2]), [25, 75]);
+}
+
 /// Snapshots of older releases lack recovered checkpoints, so the events must be replayed.
 #[test]
 fn snapshot_lacking_recovered_checkpoints_is_rejected() {
