@@ -115,7 +115,7 @@ impl World {
             let durable = self.hosts[bank as usize].crash(usize::MAX);
             self.check_committed(bank, &durable);
             self.replace_journal(bank, newer);
-            return self.start_bank(bank);
+            return self.start_gateways(bank);
         }
         if self.hosts[bank as usize].is_behind() {
             return self.rebuild_journal(bank);
@@ -174,6 +174,14 @@ impl World {
         self.record_resumption(bank);
         self.compare_with_file(bank);
         self.bank_synced(bank, life);
+        self.start_gateways(bank);
+    }
+
+    /// Starts a bank after its recovery. Like real ones, its gateways publish the journal's records,
+    /// which a store from a backup lacks.
+    fn start_gateways(&mut self, bank: u32) {
         self.start_bank(bank);
+        let records = self.hosts[bank as usize].records();
+        self.publish_everywhere(bank, &records);
     }
 }

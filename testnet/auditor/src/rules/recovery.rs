@@ -21,30 +21,30 @@ pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     // Phones need not keep answered entries, and the bank takes none under a grant that it lacks.
     // The frontier then stays before them.
     let answered = BTreeSet::from_iter(bank.facts.lost_answers().map(|it| it.entry));
-    let is_lost = |entry: &Entry| {
+    let is_lost = |entry: &Entry, step: u64| {
         let grant = (entry.header.author, entry.header.serial);
-        !bank.intake.decisions.contains_key(&entry.id)
+        bank.intake.decisions.get(&entry.id).is_none_or(|it| it.arrival.step > step)
             && (answered.contains(&entry.id)
                 || lost_grants.contains(&grant) && !bank.intake.grants.contains_key(&grant))
     };
     let signed = known.facts.signings.iter().filter_map(|it| known.entry(&known.item(it.item)?.id));
-    let gaps = BTreeSet::from_iter(signed.filter(|it| is_lost(it)).map(|it| it.header.author));
+    let has_gap = |visit: &Visit| {
+        !bank.facts.restores.is_empty()
+            && signed.clone().any(|it| it.header.author == visit.author && is_lost(it, visit.step))
+    };
     let visits = known.facts.visits.iter().filter(|it| {
         it.author.bank == bank.facts.number
             && known.facts.honest.contains(&it.author)
             && !is_forgotten(it.author)
     });
     let mut found = Vec::new();
-    for visit in visits
-        .clone()
-        .filter(|it| !gaps.contains(&it.author) && !was_put_back(known, bank, it.author))
-    {
+    for visit in visits.clone().filter(|it| !has_gap(it)) {
         let wrong = shortfall(known, visit);
         found.extend(wrong.map(|what| violation(Invariant::Allowance, what, &[visit.author.key])));
     }
     let accepted = honestly_accepted(known);
     for one in known.facts.acceptances.iter().filter(|it| accepted.contains(&it.entry)) {
-        let entry = known.entry(&one.entry).filter(|it| !is_lost(it));
+        let entry = known.entry(&one.entry).filter(|it| !is_lost(it, u64::MAX));
         let payer = entry.map(|it| it.header.author);
         let Some(payer) = payer.filter(|it| it.bank == bank.facts.number) else { continue };
         let was_presented = visits.clone().any(|it| [payer, one.payee].contains(&it.author));
@@ -54,16 +54,6 @@ pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
         }
     }
     found
-}
-
-/// Returns whether a checkpoint of `author` was lost, and then came back with its journal. Such a
-/// phone sometimes lacks part of its allowance, which is an open fault.
-fn was_put_back(known: &DecodedFacts<'_>, bank: &Bank<'_>, author: Author) -> bool {
-    let back = bank.facts.lost_items().filter(|it| bank.facts.signed.contains(it));
-    bank.facts.restores.len() > 1
-        && back
-            .filter_map(|it| known.item(*it))
-            .any(|item| matches!(&item.record, Record::Checkpoint(it) if it.author == author))
 }
 
 /// Returns the author and serial number of each grant that a replaced journal had issued.
