@@ -162,6 +162,8 @@ pub struct BankFacts {
     pub clock_s: u32,
     /// Every item that the bank signed.
     pub signed: Vec<ItemNumber>,
+    /// The items in `signed` that this journal took over from a replaced one, and published again.
+    pub republished: BTreeSet<ItemNumber>,
     /// Every item persisted by one of the bank's gateways, in order. An arrival that a backup
     /// restore undid is omitted; a later resubmission is included.
     pub arrivals: Vec<Arrival>,

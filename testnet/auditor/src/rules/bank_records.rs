@@ -8,7 +8,7 @@ use crate::decoded::DecodedFacts;
 use crate::facts::ItemNumber;
 use crate::records::{Author, CLOSE, Checkpoint, Item, Live, Record};
 use crate::run::{Bank, Broken, Invariant};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// Checks that a bank's records verify, that no two share an identity and version, and that its
 /// latest checkpoints match its journal.
@@ -46,13 +46,12 @@ fn version(record: &Record) -> Option<(u8, Option<Author>, u16, u32)> {
 fn conflicting_versions(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     let mut contents = BTreeMap::new();
     let mut found = Vec::new();
-    // A rebuild publishes again what another copy of the journal has signed.
-    let lost = BTreeSet::from_iter(bank.facts.lost_items());
-    let own = bank.facts.signed.iter().filter(|it| !lost.contains(it));
-    for item in own.filter_map(|number| known.item(*number)) {
+    for number in &bank.facts.signed {
+        let Some(item) = known.item(*number) else { continue };
         let Some(version) = version(&item.record) else { continue };
         let first = *contents.entry(version).or_insert(item.id);
-        if first != item.id {
+        // A rebuild publishes another journal's record even if this one has used its version.
+        if first != item.id && !bank.facts.republished.contains(number) {
             let what = format!("bank {} signed two contents of one version", bank.facts.number);
             found.push(violation(Invariant::BankRecords, what, &[first, item.id]));
         }

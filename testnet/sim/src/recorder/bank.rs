@@ -157,7 +157,11 @@ impl Recorder {
         for record in &told.records {
             if record.first().is_some_and(|tag| *tag <= ITEM_BANK_LAST) {
                 let number = self.facts.items.note(record);
-                self.banks[bank as usize].facts.signed.push(number);
+                let facts = &mut self.banks[bank as usize].facts;
+                facts.signed.push(number);
+                if facts.restores.iter().any(|it| it.signed.contains(&number)) {
+                    facts.republished.insert(number);
+                }
             }
         }
         for answer in &told.answers {
