@@ -3,7 +3,7 @@
 
 use crate::decoded::DecodedFacts;
 use crate::facts::{Account, BankFacts, Posting, Transaction};
-use crate::records::Author;
+use crate::records::{Author, Entry};
 use std::collections::BTreeMap;
 
 /// Amounts that the journal shows as paid for one log entry, in minor units.
@@ -74,6 +74,8 @@ pub(crate) struct Books {
     pub(crate) releases: Vec<Release>,
     /// The money taken from a payer's account for an entry, which is not its payee's yet.
     pub(crate) set_aside: BTreeMap<[u8; 32], i128>,
+    /// The part of the staff's pay-outs that has settled entries, by grant and customer.
+    used_pay_outs: BTreeMap<(Author, u16, u64), i128>,
 }
 
 impl Books {
@@ -83,6 +85,9 @@ impl Books {
         for transaction in bank.transactions.iter().filter(|it| it.step < step) {
             let entry = transaction.entry.and_then(|id| known.entry(&id));
             let entry = entry.filter(|entry| entry.header.amount > 0);
+            if entry.is_some_and(|it| books.settles_paid_out(bank, it, transaction)) {
+                continue;
+            }
             match entry.and_then(|it| Some((it.id, bank.customer(it.header.author)?))) {
                 Some((id, payer)) if books.sets_aside(id, payer, transaction) => {
                     books.post(&Transaction { entry: None, ..transaction.clone() });
@@ -95,6 +100,38 @@ impl Books {
             }
         }
         books
+    }
+
+    /// Counts a transaction that settles an entry with money that staff had paid out to its payee.
+    /// The payee gives that part back, which counts as paid from the reserve.
+    fn settles_paid_out(
+        &mut self,
+        bank: &BankFacts,
+        entry: &Entry,
+        transaction: &Transaction,
+    ) -> bool {
+        let (header, postings) = (&entry.header, || transaction.postings.iter());
+        let given_back = postings().find_map(|debit| {
+            let Account::Customer(customer) = debit.account else { return None };
+            let is_payee = postings().any(|it| it.account == debit.account && it.amount > 0);
+            (debit.amount < 0 && is_payee).then(|| (customer, -i128::from(debit.amount)))
+        });
+        let Some((customer, amount)) = given_back else { return false };
+        let parties = (header.author, header.serial, customer);
+        let pay_outs = bank.reserve_pay_outs.iter().filter(|it| {
+            (it.author, it.serial, it.customer) == parties && it.step < transaction.step
+        });
+        let paid_out: i128 = pay_outs.map(|it| i128::from(it.amount)).sum();
+        let used = self.used_pay_outs.get(&parties).copied().unwrap_or(0) + amount;
+        if used > paid_out || self.paid(&entry.id).peak > 0 {
+            return false;
+        }
+        self.used_pay_outs.insert(parties, used);
+        self.post(transaction);
+        let paid = self.paid.entry(entry.id).or_default();
+        paid.reserve += amount;
+        paid.peak = paid.total();
+        true
     }
 
     /// Counts a transaction that only sets a payer's money aside for an entry, or gives it back.

@@ -187,6 +187,8 @@ pub struct BankFacts {
     pub late_seconds: u32,
     /// The debts that the bank took over.
     pub payouts: Vec<Payout>,
+    /// The reserves that staff paid out for sales that a restore had lost.
+    pub reserve_pay_outs: Vec<ReservePayOut>,
     /// The staff's decisions on held debts.
     pub rulings: Vec<Ruling>,
     /// The debts that the bank reports, in order. The last list is from the end of the run.
@@ -240,6 +242,21 @@ pub struct Payout {
     /// Id of the payment's log entry.
     pub entry: [u8; 32],
     /// Position of the payout in the run's event order.
+    pub step: u64,
+}
+
+/// The staff's payment from a grant's reserve for lost sales. It names an account, but no entry.
+#[derive(Clone, Debug)]
+pub struct ReservePayOut {
+    /// The grant's author.
+    pub author: Author,
+    /// The grant's serial number.
+    pub serial: u16,
+    /// The customer that was paid.
+    pub customer: u64,
+    /// The amount, in minor units.
+    pub amount: u64,
+    /// Position of the payment in the run's event order.
     pub step: u64,
 }
 

@@ -445,7 +445,18 @@ impl<'a> Replay<'a, '_, '_> {
             below().filter(|one| one.paid == 0).map(|one| i128::from(one.amount)).sum();
         let aside = i128::from(lowest) - paid_below;
         let least = i128::from(grant.limit) - released - paid - aside;
-        [least, least + unpaid_below]
+        [least - self.kept_for_lost_entries(grant), least + unpaid_below]
+    }
+
+    /// Returns what a replaced journal had settled under a grant for entries that are not back yet.
+    /// A restored bank keeps that amount for them, if it knows of it.
+    fn kept_for_lost_entries(&self, grant: &Grant) -> i128 {
+        let settled = self.bank.lost_answers().filter(|it| it.outcome == Some(0));
+        let lost = BTreeSet::from_iter(settled.map(|it| it.entry));
+        let absent = lost.iter().filter(|id| !self.intake.decisions.contains_key(*id));
+        let headers = absent.filter_map(|id| Some(&self.known.entry(id)?.header));
+        let own = headers.filter(|it| (it.author, it.serial) == (grant.author, grant.serial));
+        own.map(|it| i128::from(it.amount)).sum()
     }
 }
 

@@ -8,7 +8,7 @@ use super::identity::{START, bank};
 use super::payee_notices::SentNotice;
 use super::random::{Purpose, derive_rng};
 use super::recorder;
-use super::restore::{Books, OperationsFile};
+use super::restore::{Books, LostSale, OperationsFile};
 use super::trace::Trace;
 use anyhow::{Context, Result};
 use hundi_auditor::facts::Answer;
@@ -17,7 +17,7 @@ use hundi_journal::event::Event;
 use hundi_journal::input::{Input, Keys};
 use hundi_journal::news::Cursor;
 use hundi_journal::output::{Notification, Outputs};
-use hundi_ledger::id::{AuthorId, BankNumber, PublicKey, Serial};
+use hundi_ledger::id::{AuthorId, BankNumber, Hash, PublicKey, Serial};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::network::Network;
 use hundi_ledger::record::sign;
@@ -76,6 +76,8 @@ pub(super) struct BankHost {
     /// The up-to-date journal that a stale backup replaced. Set only if the simulated operator will
     /// later recover it.
     pub(super) newer: Option<Books>,
+    /// The sales that each restore has lost, including those that have come back since.
+    pub(super) lost_sales: BTreeMap<Hash, LostSale>,
     /// When an operator last resumed the bank or rebuilt its journal, in Unix seconds.
     pub(super) resumed_at: Option<u32>,
     /// Whether the simulated operator is scheduled to recover this halted bank.
@@ -117,6 +119,7 @@ impl BankHost {
             verifier,
             backup: None,
             newer: None,
+            lost_sales: BTreeMap::new(),
             resumed_at: None,
             operator_called: false,
             operator_rng: derive_rng(seed, Purpose::Operator(number.0.into())),

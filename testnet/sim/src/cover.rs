@@ -1,20 +1,26 @@
 //! Shop cover: the bank covers two phones in three, which claim whenever they reach it. Checks that
 //! every guaranteed sale is paid exactly once, and that claims never raise the bank's worst case.
+//! Staff's pay-outs for lost sales count as payments.
 
 use super::Invariant;
+use super::bank::BankHost;
+use super::check::ObservedJournal;
 use super::world::World;
 use hundi_engine::Control;
 use hundi_engine::cover::GuaranteeStatus;
+use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::bank::{Bank, HandleError};
 use hundi_journal::cover::Action;
 use hundi_journal::input::Keys;
 use hundi_journal::output::Outputs;
+use hundi_journal::transaction::{Posting, Transaction};
 use hundi_ledger::cover::{ClaimError, CoverClaim, CoverTerms};
 use hundi_ledger::id::{Hash, PublicKey};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::item::Item;
 use hundi_people::rupees;
+use std::collections::BTreeMap;
 
 /// The ceiling in random runs, in minor units. A payer's quarter is a few sales.
 pub(super) const CEILING: u64 = 2_000;
@@ -146,15 +152,25 @@ impl World {
         let times = u8::from(outcome == Some(Outcome::Settled)) + u8::from(is_direct);
         // Only the operations file brings back the payouts that a restore has lost.
         let is_lost = self.is_rolled_back(known, id) && !self.has_rebuilt_with_file(node);
+        let is_paid_out = host.lost_sales.get(id).is_some_and(|it| it.paid_out(bank) > 0);
         let is_excused = is_lost
             || self.pays_forgotten_device(id)
             || *status == GuaranteeStatus::Refused(ClaimError::Expired)
                 && self.is_past_deadline(node, id);
-        (times > 1 || times == 0 && !is_excused).then(|| {
+        (times > 1 || times == 0 && !is_paid_out && !is_excused).then(|| {
             format!(
                 "guaranteed sale {id} of node {node} is paid {times} times: {status:?}, {outcome:?}"
             )
         })
+    }
+
+    /// Checks that no sale is paid twice: by staff from its reserve, and by cover or its settlement.
+    pub(super) fn check_pay_outs(&mut self) {
+        let honest = self.hosts.iter().zip(&self.truth.books);
+        let mut honest = honest.filter(|(host, _)| !self.truth.compromised.contains(&host.number));
+        if let Some(what) = honest.find_map(|(host, books)| overpaid_account(host, books)) {
+            self.report_violation(Invariant::ExactlyOnce, what);
+        }
     }
 
     fn has_rebuilt_with_file(&self, node: u32) -> bool {
@@ -167,4 +183,41 @@ impl World {
         let now = self.hosts[self.bank_of(node) as usize].time(self.now_ms());
         guarantee.is_some_and(|it| u64::from(it.present_by + CoverTerms::GRACE_SECONDS) < now)
     }
+}
+
+/// Describes an account that has received more than its lost sales under one grant. A pay-out names
+/// no sale, so only their sum can be checked.
+fn overpaid_account(host: &BankHost, books: &ObservedJournal) -> Option<String> {
+    let mut totals: BTreeMap<_, [i128; 3]> = BTreeMap::new();
+    for (bank, sale) in host.lost_sales() {
+        let (Some(account), header) = (sale.account(bank), &sale.header) else { continue };
+        let paid_out = i128::from(sale.paid_out(bank));
+        let direct = bank.first_payout(&sale.id);
+        let direct = direct.filter(|it| it.is_direct && !books.reversed.contains(&sale.id));
+        let received = credited(host, &sale.id, account)
+            + direct.map_or(0, |it| i128::from(it.amount.minor()));
+        if paid_out > 0 || received != 0 || books.settled.contains(&sale.id) {
+            let total = totals.entry((header.author, header.serial, account)).or_default();
+            total[0] += i128::from(header.amount.minor());
+            total[1] += paid_out;
+            total[2] += received;
+        }
+    }
+    totals.into_iter().find_map(|((payer, serial, _), [sold, paid_out, received])| {
+        (paid_out + received > sold).then(|| {
+            format!(
+                "lost sales of {sold} under grant {serial} of {payer} are paid twice: {paid_out} \
+                 by staff, and {received} otherwise"
+            )
+        })
+    })
+}
+
+/// Returns what an entry's settlement and return have credited to an account, in minor units.
+fn credited(host: &BankHost, id: &Hash, account: CustomerId) -> i128 {
+    let transactions = host.events().iter().flat_map(|event| {
+        event.transactions.iter().filter(|it| event.cause(it).entry() == Some(*id))
+    });
+    let postings = transactions.flat_map(Transaction::postings);
+    postings.filter(|it| it.account == Account::Customer(account)).map(Posting::signed).sum()
 }

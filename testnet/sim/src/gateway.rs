@@ -239,6 +239,7 @@ impl World {
     pub(super) fn bank_tick(&mut self, bank: u32) {
         self.send_to_bank(bank, Input::Tick);
         self.decide_held_debts(bank, false);
+        self.pay_out_reserves(bank, false);
         self.renew_all(bank);
         self.announce_restore(bank);
         self.schedule.after(TICK_MS, Event::BankTick { bank });

@@ -249,6 +249,7 @@ fn run_final_phases(world: &mut World) -> Facts {
             act(world);
         }
     }
+    world.check_pay_outs();
     let facts = world.take_audit_trace();
     world.audit(&facts);
     facts

@@ -10,7 +10,7 @@ mod moment;
 use super::Invariant;
 use super::world::World;
 pub(super) use bank::BankRecorder;
-pub(super) use bank::{answers, outcomes};
+pub(super) use bank::{answers, entry_item, outcomes};
 use hundi_auditor::facts::{Acceptance, Departure, Facts, ItemNumber, Signing, Stop};
 use hundi_auditor::records::Author;
 use hundi_auditor::run::{Invariant as Audited, judge};

@@ -38,6 +38,8 @@ pub struct Counters {
     pub restored: u64,
     /// Journal rebuilds by an operator.
     pub rebuilt: u64,
+    /// Lost sales for which staff paid out a reserve.
+    pub paid_out: u64,
     /// Cash deposits.
     pub paid_in: u64,
     /// Faults injected.
@@ -80,6 +82,7 @@ impl Counters {
         self.hours_unable += other.hours_unable;
         self.restored += other.restored;
         self.rebuilt += other.rebuilt;
+        self.paid_out += other.paid_out;
         self.paid_in += other.paid_in;
         self.faults += other.faults;
         self.crashes += other.crashes;

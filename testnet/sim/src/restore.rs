@@ -7,8 +7,10 @@
 //! then resumes with version numbers above those that it has seen.
 
 mod operations;
+mod reserves;
 
 pub(super) use operations::OperationsFile;
+pub(super) use reserves::LostSale;
 
 use super::Invariant;
 use super::bank::Journal;
@@ -82,6 +84,8 @@ impl World {
         let lost = former.outcomes.keys().filter(|id| !books.outcomes.contains_key(*id));
         self.truth.rolled_back.extend(lost.copied());
         self.truth.rolled_back.extend(former.settled.difference(&books.settled).copied());
+        let sales = LostSale::settled_in(&replaced.0.events, &self.network.id());
+        host.lost_sales.extend(sales.into_iter().filter(|(id, _)| !books.settled.contains(id)));
         replaced
     }
 

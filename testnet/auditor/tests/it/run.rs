@@ -9,6 +9,7 @@ mod honest_parties;
 mod outcomes;
 mod replicas;
 mod reserves;
+mod restores;
 mod world;
 
 use hundi_auditor::facts::Facts;

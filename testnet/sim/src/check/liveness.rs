@@ -407,12 +407,14 @@ impl World {
             self.skip_idle_time(wait_ms);
             for bank in 0..self.hosts.len() as u32 {
                 self.send_to_bank(bank, Input::Tick);
+                self.return_paid_out_sales(bank);
                 let open = self.hosts[bank as usize].bank.iter().flat_map(|bank| bank.cases());
                 let open: Vec<_> = open.filter(|(_, case)| case.closed.is_none()).collect();
                 let open: Vec<_> = open.into_iter().map(|(author, _)| *author).collect();
                 for author in open {
                     self.send_to_bank(bank, Input::CloseCase { author, denied: Vec::new() });
                 }
+                self.pay_out_reserves(bank, true);
                 let told = self.hosts[bank as usize].sync();
                 self.check_committed(bank, &told);
             }

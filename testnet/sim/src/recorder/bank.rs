@@ -7,13 +7,14 @@ use super::super::identity::{START, bank};
 use super::super::world::World;
 use super::{ITEM_ENTRY, ITEM_PROOF, ITEM_RECEIPT, Recorder, author};
 use hundi_auditor::facts::{
-    self, Account, Answer, Arrival, BankFacts, Debt, DebtList, Draw, Holder, Posting, Restore,
-    Ruling, Stop, Transaction,
+    self, Account, Answer, Arrival, BankFacts, Debt, DebtList, Draw, Holder, Posting,
+    ReservePayOut, Restore, Ruling, Stop, Transaction,
 };
 use hundi_journal::account::{Account as Booked, CustomerId, Party};
 use hundi_journal::bank::Bank;
 use hundi_journal::debt::{Decision, LATE_SECONDS};
 use hundi_journal::event::{Change, Event};
+use hundi_journal::input::{Operation, OperationKind};
 use hundi_journal::output::{Outputs, Verdict};
 use hundi_journal::payout::Payout;
 use hundi_journal::transaction::{Key, Transaction as Posted};
@@ -22,6 +23,7 @@ use hundi_ledger::id::{AuthorId, BankNumber, Hash, NetworkId};
 use hundi_ledger::money::Currency;
 use hundi_ledger::record::Signed;
 use hundi_ledger::record::checkpoint::Outcome;
+use hundi_ledger::record::entry::SignedHeader;
 use hundi_ledger::record::freeze::FreezeReason;
 use hundi_ledger::record::proof::Proof;
 use hundi_ledger::record::receipt::Receipt;
@@ -211,6 +213,20 @@ impl Recorder {
                     });
                 }
             }
+            Change::Operated => {
+                if let Some(Operation { kind, amount, .. }) =
+                    event.transactions.first().and_then(Operation::of)
+                    && let OperationKind::PayOut { author: key, serial, to } = kind
+                {
+                    at.facts.reserve_pay_outs.push(ReservePayOut {
+                        author: author(AuthorId { bank: BankNumber(at.facts.number), key }),
+                        serial: serial.0,
+                        customer: number_of(&to),
+                        amount: amount.minor(),
+                        step,
+                    });
+                }
+            }
             Change::Linked { a, b } => at.facts.links.push([number_of(a), number_of(b)]),
             Change::Drawn { author: key, .. } => {
                 let author = author(AuthorId { bank: BankNumber(at.facts.number), key: *key });
@@ -230,8 +246,7 @@ impl BankRecorder {
     fn received_items(&self, network: &NetworkId, event: &Event) -> Vec<Vec<u8>> {
         match &event.change {
             Change::EntryReceived { header, body, .. } | Change::Paid { header, body, .. } => {
-                let head = header.header.head();
-                vec![[&[ITEM_ENTRY], &head[..], &header.signature.0, body].concat()]
+                vec![entry_item(header, body)]
             }
             Change::HeaderReceived { header } => {
                 self.proofs.get(&header.header.id(network)).cloned().into_iter().collect()
@@ -335,6 +350,11 @@ impl World {
         }
         self.recorder.facts.banks = self.recorder.banks.drain(..).map(|bank| bank.facts).collect();
     }
+}
+
+/// Returns a recorded log entry in wire format.
+pub(in super::super) fn entry_item(header: &SignedHeader, body: &[u8]) -> Vec<u8> {
+    [&[ITEM_ENTRY], &header.header.head()[..], &header.signature.0, body].concat()
 }
 
 /// Returns the log entry that a transaction pays or reverses.

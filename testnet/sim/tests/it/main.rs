@@ -4,4 +4,5 @@
 mod audit;
 mod invariants;
 mod program;
+mod restores;
 mod seeds;

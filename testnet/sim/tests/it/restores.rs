@@ -1,0 +1,55 @@
+//! Recorded runs in which a bank is restored from a backup.
+
+use hundi_sim::report::Counters;
+use hundi_sim::run;
+use hundi_sim::scenario::{Fixed, Scenario};
+use serde_json::{Value, json};
+
+/// Runs a scenario of one bank, and asserts that no invariant is violated.
+#[track_caller]
+fn passing_run(seed: u64, mut parts: Value) -> Counters {
+    (parts["banks"], parts["visits"]) = (json!(1), json!(true));
+    let fixed = Fixed { parts: Some(parts), ..Fixed::default() };
+    let run = run(seed, &Scenario::of(seed, &fixed).unwrap(), None).unwrap();
+    assert_eq!(run.violation, None, "seed {seed}");
+    run.counters
+}
+
+/// Regression: the simulated gateway kept its backup's store, and never published a grant that only
+/// the newer journal had.
+#[test]
+#[ignore = "long: a simulated absence"]
+fn phone_gets_its_grant_from_a_journal_that_was_put_back() {
+    let parts = json!({
+        "nodes": 12, "gateways": 1, "minutes": 60, "expiry_minutes": 30, "claim_minutes": 600,
+        "radio": {
+            "range_m": 42, "loss_percent": 18, "wifi_percent": 20, "scan_s": 37, "contact_s": 55,
+            "links_max": 4,
+        },
+        "faults": { "crash": 4, "slow-disk": 4, "jam": 1, "bank-restored": 2 },
+        "adversaries": ["late-claimer", "double-spender", "silent-payee", "neighbour-breaker"],
+        "ways": {
+            "online": 2, "alone": 2, "away": 3, "away_days": 3, "cut_off": "village", "short": 2,
+            "standing": 5, "cash": 13, "terms": { "payments": 60, "days": 30 },
+        },
+    });
+    assert!(passing_run(1_301_373, parts).restored > 0);
+}
+
+/// Regression: the auditor expected a double spend to be paid from money that the bank kept for a
+/// lost sale. Staff pay that sale out, and it then comes back.
+#[test]
+#[ignore = "long: a simulated morning"]
+fn lost_sale_of_a_double_spender_is_paid_out_once() {
+    let parts = json!({
+        "nodes": 13, "gateways": 2, "minutes": 30, "expiry_minutes": 1440, "claim_minutes": 10080,
+        "radio": {
+            "range_m": 32, "loss_percent": 22, "wifi_percent": 20, "scan_s": 84, "contact_s": 62,
+            "links_max": 4,
+        },
+        "faults": { "bank-restored": 3 },
+        "adversaries": ["colluder", "wrong-key", "false-total", "liar-in-sync"],
+        "ways": { "steady_percent": 100, "standing": 4, "cash": 16 },
+    });
+    assert!(passing_run(5_107, parts).paid_out > 0);
+}
