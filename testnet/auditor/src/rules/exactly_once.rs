@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 
 /// Outcome code of a settled entry.
 pub(super) const SETTLED: u8 = 0;
+pub(super) const CONTESTED: u8 = 1;
 pub(super) const RETURNED: u8 = 2;
 /// Lowest outcome code of a rejection. All higher codes are also rejections.
 pub(super) const REJECTED: u8 = 16;

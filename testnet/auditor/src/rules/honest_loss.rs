@@ -1,6 +1,8 @@
 //! Checks invariant I2 (no honest loss): the bank settles every timely payment that an honest payee
 //! accepts from an honest payer. See the specification's "Grant" and "Checkpoint" sections.
 
+use super::exactly_once::CONTESTED;
+use super::late::is_denied;
 use super::violation;
 use crate::decoded::DecodedFacts;
 use crate::intake::{Decision, Expectation};
@@ -19,7 +21,8 @@ pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
             continue;
         }
         let in_time =
-            decision.grant.is_some_and(|grant| decision.arrival.clock_s < grant.claim_until);
+            decision.grant.is_some_and(|grant| decision.arrival.clock_s < grant.claim_until)
+                && !is_replayed_debt(bank, decision);
         let owed = decision.due == Expectation::Paid || accepted.contains(id) && in_time;
         if owed && let Some(how) = describe_loss(known, bank, decision) {
             let what = format!(
@@ -33,6 +36,15 @@ pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
         }
     }
     found
+}
+
+/// Returns whether a payment came late to a replaced journal, and is still owed or was denied by
+/// staff. A rebuild replays such a debt under an estimated time, which can be before the deadline.
+fn is_replayed_debt(bank: &Bank<'_>, decision: &Decision<'_>) -> bool {
+    let id = decision.entry.id;
+    let mut open = bank.facts.debts.last().into_iter().flat_map(|list| &list.open);
+    bank.facts.lost_answers().any(|it| it.entry == id && it.outcome == Some(CONTESTED))
+        && (open.any(|debt| debt.entry == id) || is_denied(bank, decision))
 }
 
 /// Returns the payments that an honest payee accepted from an honest payer.

@@ -8,6 +8,7 @@ use crate::decoded::DecodedFacts;
 use crate::facts::Visit;
 use crate::records::{Author, CLOSE, Entry, Header, Record};
 use crate::run::{Bank, Broken, Invariant};
+use crate::sealing::Plaintext;
 use std::collections::BTreeSet;
 
 /// Checks every honest phone that has visited this bank.
@@ -28,9 +29,15 @@ pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
                 || lost_grants.contains(&grant) && !bank.intake.grants.contains_key(&grant))
     };
     let signed = known.facts.signings.iter().filter_map(|it| known.entry(&known.item(it.item)?.id));
+    // It also stays before a refund that waits for such an entry.
+    let original = |refund: &Entry| match bank.intake.decisions.get(&refund.id)?.plaintext {
+        Some(Plaintext::Refund { original, .. }) => known.entry(&original),
+        _ => None,
+    };
     let has_gap = |visit: &Visit| {
-        !bank.facts.restores.is_empty()
-            && signed.clone().any(|it| it.header.author == visit.author && is_lost(it, visit.step))
+        let own = signed.clone().filter(|it| it.header.author == visit.author);
+        let mut needed = own.flat_map(|it| [Some(it), original(it)]).flatten();
+        !bank.facts.restores.is_empty() && needed.any(|it| is_lost(it, visit.step))
     };
     let visits = known.facts.visits.iter().filter(|it| {
         it.author.bank == bank.facts.number

@@ -5,10 +5,10 @@ use hundi_sim::run;
 use hundi_sim::scenario::{Fixed, Scenario};
 use serde_json::{Value, json};
 
-/// Runs a scenario of one bank, and asserts that no invariant is violated.
+/// Runs a recorded scenario, and asserts that no invariant is violated.
 #[track_caller]
 fn passing_run(seed: u64, mut parts: Value) -> Counters {
-    (parts["banks"], parts["visits"]) = (json!(1), json!(true));
+    parts["visits"] = json!(true);
     let fixed = Fixed { parts: Some(parts), ..Fixed::default() };
     let run = run(seed, &Scenario::of(seed, &fixed).unwrap(), None).unwrap();
     assert_eq!(run.violation, None, "seed {seed}");
@@ -21,7 +21,8 @@ fn passing_run(seed: u64, mut parts: Value) -> Counters {
 #[ignore = "long: a simulated absence"]
 fn phone_gets_its_grant_from_a_journal_that_was_put_back() {
     let parts = json!({
-        "nodes": 12, "gateways": 1, "minutes": 60, "expiry_minutes": 30, "claim_minutes": 600,
+        "nodes": 12, "gateways": 1, "banks": 1, "minutes": 60, "expiry_minutes": 30,
+        "claim_minutes": 600,
         "radio": {
             "range_m": 42, "loss_percent": 18, "wifi_percent": 20, "scan_s": 37, "contact_s": 55,
             "links_max": 4,
@@ -42,7 +43,8 @@ fn phone_gets_its_grant_from_a_journal_that_was_put_back() {
 #[ignore = "long: a simulated morning"]
 fn lost_sale_of_a_double_spender_is_paid_out_once() {
     let parts = json!({
-        "nodes": 13, "gateways": 2, "minutes": 30, "expiry_minutes": 1440, "claim_minutes": 10080,
+        "nodes": 13, "gateways": 2, "banks": 1, "minutes": 30, "expiry_minutes": 1440,
+        "claim_minutes": 10080,
         "radio": {
             "range_m": 32, "loss_percent": 22, "wifi_percent": 20, "scan_s": 84, "contact_s": 62,
             "links_max": 4,
@@ -52,4 +54,51 @@ fn lost_sale_of_a_double_spender_is_paid_out_once() {
         "ways": { "steady_percent": 100, "standing": 4, "cash": 16 },
     });
     assert!(passing_run(5_107, parts).paid_out > 0);
+}
+
+/// Regression: the auditor expected an outcome for a refund whose original was under a lost grant.
+#[test]
+#[ignore = "long: a simulated absence"]
+fn refund_of_a_lost_sale_may_wait() {
+    let parts = json!({
+        "nodes": 17, "gateways": 2, "banks": 2, "minutes": 60, "expiry_minutes": 1440,
+        "claim_minutes": 10080,
+        "radio": {
+            "range_m": 31, "loss_percent": 9, "wifi_percent": 20, "scan_s": 72, "contact_s": 74,
+            "links_max": 6,
+        },
+        "faults": {
+            "crash": 5, "slow-disk": 1, "links-cut": 2, "jam": 1, "new-phone": 2,
+            "bank-restored": 1,
+        },
+        "ways": {
+            "alone": 4, "away": 3, "away_days": 1, "standing": 7, "cash": 12,
+        },
+        "adversaries": ["forker"],
+    });
+    assert!(passing_run(1_400_019, parts).rebuilt > 0);
+}
+
+/// Regression: the auditor took a late payment for a timely one, because a rebuild backdated it.
+#[test]
+#[ignore = "long: a simulated absence"]
+fn staff_may_deny_a_debt_that_a_rebuild_has_replayed() {
+    let parts = json!({
+        "nodes": 12, "gateways": 2, "banks": 2, "minutes": 45, "expiry_minutes": 1440,
+        "claim_minutes": 10080,
+        "radio": {
+            "range_m": 39, "loss_percent": 23, "wifi_percent": 50, "scan_s": 74, "contact_s": 74,
+            "links_max": 6,
+        },
+        "faults": {
+            "slow-disk": 1, "clock-jump": 2, "partition": 2, "links-cut": 6, "new-phone": 1,
+            "bank-restored": 2,
+        },
+        "ways": {
+            "online": 2, "away_days": 42, "cut_off": "village", "short": 2, "steady_percent": 100,
+            "cash": 10, "terms": { "payments": 60, "days": 10 },
+        },
+        "adversaries": ["false-total"],
+    });
+    assert!(passing_run(1_400_369, parts).rebuilt > 0);
 }
