@@ -376,6 +376,31 @@ fn missing_operations_file_prevents_resume() {
 }
 
 #[test]
+fn accepting_one_missing_operations_file_does_not_accept_the_next() {
+    let mut bank = Restored::new();
+    copy(&bank.path("copy"), &bank.bank());
+    fs::remove_file(bank.operations()).unwrap();
+    let process = bank.start(true);
+    let number = connect(&bank.bank()).read("/v1/status")["newer"]["number"].to_string();
+    json(&bank.bank(), &["resume", "--lost", &number]);
+    bank.paid_in = 100;
+    bank.pay_in(9);
+    assert_eq!(process.terminate().unwrap(), Some(0));
+
+    // This copy includes the operator's acceptance of the first loss.
+    copy(&bank.bank(), &bank.path("copy"));
+    let process = bank.start(true);
+    bank.pay_in(7);
+    assert_eq!(process.terminate().unwrap(), Some(0));
+    copy(&bank.path("copy"), &bank.bank());
+    fs::remove_file(bank.operations()).unwrap();
+    let process = bank.start(true);
+    assert_eq!(connect(&bank.bank()).post("/v1/resume", &json!({})).0, 409);
+    assert_eq!(process.terminate().unwrap(), Some(0));
+    assert_eq!(bank.rebuild(&[]), Some(1));
+}
+
+#[test]
 fn incomplete_rebuild_keeps_time_of_backup() {
     let bank = Restored::new();
     let copied_by = Clock::system().now();

@@ -241,7 +241,8 @@ impl OperationsFileState {
         {
             *missing = asked;
         }
-        if let Some(lost) = &stale
+        // Every missing file has the same digest, so an acceptance may be that of an earlier loss.
+        if let Some(lost) = stale.as_ref().filter(|it| it.operations > 0)
             && lost.is_loss_accepted(db)?
         {
             lost.mark_files_lost()?;
