@@ -11,7 +11,8 @@ use hundi_node::command_line::Failure;
 use hundi_node::home::replace_private;
 use hundi_node::printable::{escape, fill, in_all_languages};
 use hundi_node::qr;
-use std::fs::{self, DirBuilder};
+use std::collections::BTreeMap;
+use std::fs::{self, DirBuilder, DirEntry};
 use std::io::ErrorKind;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
@@ -33,6 +34,7 @@ pub(super) struct Papers<'a> {
     slips: Vec<Slip>,
     /// The instructions, which are the same on each slip.
     words: [String; 3],
+    /// All files in the folder, since nobody was told of those that an interrupted import wrote.
     pub(super) files: Vec<PathBuf>,
 }
 
@@ -56,13 +58,15 @@ impl<'a> Papers<'a> {
         let number = |name: &str| -> Option<u64> {
             name.strip_prefix("invitations-")?.strip_suffix(".html")?.parse().ok()
         };
-        let last = entries.filter_map(|it| number(it.ok()?.file_name().to_str()?)).max();
+        let numbered = |it: DirEntry| Some((number(it.file_name().to_str()?)?, it.path()));
+        let earlier: BTreeMap<_, _> = entries.filter_map(|it| numbered(it.ok()?)).collect();
         let words = [
             in_all_languages("ol", "li", &["paper-1", "paper-2", "paper-3"]),
             in_all_languages("span", "span", &["good-until"]),
             in_all_languages("div", "p", &["paper-keep"]),
         ];
-        let (last, slips, files) = (last.unwrap_or(0), Vec::new(), Vec::new());
+        let last = earlier.keys().max().copied().unwrap_or(0);
+        let (slips, files) = (Vec::new(), earlier.into_values().collect());
         let mut papers = Self { client, folder, last, slips, words, files };
         match fs::read_to_string(folder.join(UNFINISHED)) {
             Ok(page) => {

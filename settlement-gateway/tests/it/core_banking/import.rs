@@ -303,7 +303,8 @@ fn killed_import_resumes_with_one_invitation_each() {
         first.kill().unwrap();
         first.wait().unwrap();
         assert!(import_command(dir, &csv, &[]).output().unwrap().status.success());
-        import(dir, &csv, &[], [0, 0, 250, 0, 0]);
+        let report = import(dir, &csv, &[], [0, 0, 250, 0, 0]);
+        assert_eq!(report["files"].as_array().unwrap().len(), 2, "earlier runs' files are listed");
 
         let all = bank.staff.read("/v1/invitations");
         let is_open = |it: &&Value| it["expires_at"].as_u64().unwrap() > bank.clock.now();
