@@ -185,5 +185,5 @@ fn every_step_of_routes_bench_succeeds() {
     for check in report["expectations"].as_array().unwrap() {
         assert!(check["name"].as_str().unwrap().ends_with("percent"), "{check}");
     }
-    assert!(report["timed"].as_u64() > Some(300), "{}", report["untimed"]);
+    assert!(report["timed"].as_u64() > Some(520), "{}", report["untimed"]);
 }

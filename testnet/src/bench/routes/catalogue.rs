@@ -89,7 +89,7 @@ impl Catalogue {
 
     /// Finds the entry that a step calls: of those that match, the one with the fewest parameters.
     fn position(&self, step: &Step) -> Option<usize> {
-        let caller = match step.caller.as_str() {
+        let caller = match step.caller.split('@').next()? {
             "payer" => "shop",
             "phone" => "device",
             "hundi-payer" => "hundi",

@@ -1,7 +1,7 @@
 //! One line of `steps.txt`, which explains their form.
 
 use super::world::{COMMANDS, World};
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use std::fmt;
 use std::time::Instant;
@@ -61,16 +61,22 @@ impl Step {
         let response = if COMMANDS.iter().any(|it| self.caller.starts_with(it)) {
             let json = (!self.saves.is_empty()).then_some("--json");
             let words = Vec::from_iter(json.into_iter().chain(target.split(' ')));
-            world.node(&self.caller).print(&words)?.into_bytes()
+            let output = world.node(&self.caller).command(&words).output()?;
+            // `doctor` exits with 1 for its findings, and a demo bank always has some.
+            let has_findings = target == "doctor" && output.status.code() == Some(1);
+            ensure!(output.status.success() || has_findings, "{words:?}: {output:?}");
+            output.stdout
         } else {
             world.call(&self.caller, &target, body.as_deref())?
         };
         let took = begun.elapsed();
         for (name, pointer) in &self.saves {
             let response: Value = serde_json::from_slice(&response)?;
-            let value =
-                response.pointer(pointer).with_context(|| format!("no {pointer}: {response}"))?;
-            world.set(name, value.as_str().map_or_else(|| value.to_string(), str::to_owned));
+            let value = response.pointer(pointer.trim_end_matches('#'));
+            let value = value.with_context(|| format!("no {pointer}: {response}"))?;
+            let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+            let secret = text.rsplit_once(['#', '=']).filter(|_| pointer.ends_with('#'));
+            world.set(name, secret.map_or(&*text, |(_, it)| it).to_owned());
         }
         Ok(took.as_micros().try_into()?)
     }

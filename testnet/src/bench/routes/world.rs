@@ -6,8 +6,9 @@ use crate::town::paths::Binaries;
 use crate::town::process::{Process, check_interrupted};
 use crate::town::progress::Progress;
 use anyhow::{Context, Result, bail, ensure};
+use hundi_kit::files::configure;
 use hundi_kit::wait::poll_until;
-use hundi_kit::{Node, http, staff};
+use hundi_kit::{Node, Sandbox, http, staff};
 use hundi_node::daemon::Clock;
 use hundi_node::home::Home;
 use hundi_people::Payee;
@@ -15,7 +16,7 @@ use hundi_seeded::SeededRng;
 use hundi_transports::container;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use std::net::{SocketAddr, TcpListener};
 use std::thread;
 use tempfile::TempDir;
 
@@ -26,6 +27,8 @@ const LOGINS: usize = 16;
 /// Offline payments of each scripted customer.
 const SALES_PER_PAYER: u32 = 40;
 const FUND_MINOR: u64 = 5_000_000;
+const WEBHOOK_SETTINGS: &str =
+    "webhook_networks = '127.0.0.1/32'\ncustomer_webhook_networks = '127.0.0.1/32'";
 
 pub(super) struct World {
     /// The gateway, the shop's phone and the payer's.
@@ -36,6 +39,10 @@ pub(super) struct World {
     rng: SeededRng,
     agent: ureq::Agent,
     _processes: Vec<Process>,
+    /// Runs the simulated providers and core that the bank uses.
+    _sandbox: Sandbox,
+    /// The webhooks' receiver, which never answers.
+    receiver: TcpListener,
     dir: TempDir,
 }
 
@@ -46,16 +53,37 @@ impl World {
         let [home, shop, payer] = ["bank", "shop", "payer"].map(|it| dir.path().join(it));
         customer_api::open(dir.path(), &home)?.0.stop()?;
         seed::fill(&home, customers)?;
-        let (gateway, public) = customer_api::start(&Binaries::find()?.gateway, &home)?;
+        std::fs::write(dir.path().join("members.csv"), "name,member,currency\nAsha Patil,1,INR\n")?;
+        let program = Binaries::find()?.gateway;
+        let (sandbox, receiver) =
+            (Sandbox::start(&program, &[])?, TcpListener::bind("127.0.0.1:0")?);
+        let rails = sandbox.node.dir.join("rails.toml");
+        configure(&home, &format!("rails_file = {rails:?}\n{WEBHOOK_SETTINGS}"))?;
+        let (gateway, public) = customer_api::start(&program, &home)?;
         let nodes = [Node::gateway(home)?, Node::device(shop)?, Node::device(payer)?];
         let (rng, agent) = (SeededRng::new(Clock::system_ms()), http::agent());
         let (callers, variables, _processes) = Default::default();
-        let mut world = Self { nodes, callers, variables, rng, agent, _processes, dir };
+        let mut world = Self {
+            nodes,
+            callers,
+            variables,
+            rng,
+            agent,
+            _processes,
+            _sandbox: sandbox,
+            receiver,
+            dir,
+        };
+        world.set("receiver", format!("http://{}/", world.receiver.local_addr()?));
         world.add_caller("admin", 0)?;
         let (shop, payee) = world.add_phone(&gateway, public, (1, "device", "shop"))?;
         let (payer, _) = world.add_phone(&gateway, public, (2, "phone", "payer"))?;
         world.pay_online(&gateway, public, customers)?;
         world.sell_offline(&gateway, (&shop, payee), customers / 5)?;
+        world.spend_twice(&gateway, payee)?;
+        let days: Value = gateway.client().get("/v1/days")?;
+        let month = days["today"].as_str().and_then(|it| it.rsplit_once('-'));
+        world.set("month", month.context("a bank has a date")?.0.to_owned());
         world._processes = vec![shop, payer, gateway];
         Ok(world)
     }
@@ -151,6 +179,20 @@ impl World {
         })
     }
 
+    /// Opens a case: two copies of a scripted phone each pay the shop.
+    fn spend_twice(&mut self, gateway: &Process, payee: Payee) -> Result<()> {
+        let bank = gateway.client().patient();
+        let status = bank.get("/v1/status")?;
+        let copy = || customer_api::person(&status, usize::MAX);
+        let (mut first, mut second) = (copy()?, copy()?);
+        let account = staff::open_account(&bank, "Double spender", FUND_MINOR)?;
+        staff::grant(&bank, &account, &(&first).into(), json!({ "limit_minor": 100_000 }))?;
+        let items = [first.pay(payee, 100).item, second.pay(payee, 200).item];
+        bank.write::<Value>("/v1/entries", &container::encode(items.iter().map(Vec::as_slice))?)?;
+        self.set("cases", first.author.to_string());
+        Ok(())
+    }
+
     pub(super) fn node(&self, caller: &str) -> &Node {
         match caller {
             "gateway" => &self.nodes[0],
@@ -161,8 +203,10 @@ impl World {
 
     /// Sends a request, and returns the body of its successful response.
     pub(super) fn call(&self, caller: &str, path: &str, body: Option<&str>) -> Result<Vec<u8>> {
+        let (caller, login) = caller.split_once('@').unwrap_or((caller, ""));
         let (base, token) =
             self.callers.get(caller).with_context(|| format!("no caller {caller}"))?;
+        let token = if login.is_empty() { token } else { &self.fill(&format!("${login}"))? };
         let (url, bearer) = (format!("{base}/v1{path}"), format!("Bearer {token}"));
         let response = match body {
             None => self.agent.get(url).header("authorization", bearer).call(),
@@ -185,7 +229,11 @@ impl World {
     /// Gives the random variables new values.
     pub(super) fn draw_variables(&mut self) {
         let (word, amount) = (format!("w{:x}", self.rng.next_u64()), self.rng.between(100, 199));
+        let mobile = self.rng.between(9_000_000_000, 9_999_999_999);
+        let reference = format!("{:032x}", self.rng.next_u64());
         self.set("amount", amount.to_string());
+        self.set("reference", reference);
+        self.set("mobile", format!("+91{mobile}"));
         self.set("dir", self.dir.path().display().to_string());
         self.set("word", word);
     }
