@@ -90,12 +90,10 @@ impl Correspondence {
         self.stored.mail.news.as_ref().map_or(0, |it| u32::from(it.lead_days) * 24 * 3_600)
     }
 
-    /// Whether the bank has said, after `until`, that it has not lost the entry `id`. A wallet that
-    /// has never had a notice expects none.
+    /// Whether the bank has said, after `until`, that it has not lost the entry `id`, or has been
+    /// silent for too long.
     pub(super) fn confirms(&self, id: &Hash, until: u32, bank_time: u32) -> bool {
-        let news_at = self.stored.mail.news_at;
-        news_at == 0
-            || news_at > until && !self.resubmit.contains(id)
+        self.stored.mail.news_at > until && !self.resubmit.contains(id)
             || bank_time > until.saturating_add(UNCONFIRMED_KEPT_S)
     }
 }

@@ -406,6 +406,21 @@ fn payee_resubmits_settled_sales_once_for_each_restore() {
 }
 
 #[test]
+fn payee_keeps_a_settled_sale_until_its_first_notice() {
+    let (mut world, mut desk, [gateway, shop, _]) = apps();
+    let payer = world.add(10, 1_000);
+    let id = world.pay_at_stall(payer, shop, 100);
+    world.decide(shop, 10, id, Outcome::Settled);
+    world.pass(100 * DAY);
+    world.publish(shop, vec![world.bank.bulletin(2, world.now())]);
+    desk.restored_at = 1;
+    for _ in 0..2 {
+        desk.serve(&mut world, shop, gateway);
+    }
+    assert!(desk.requests.iter().any(|it| matches!(it, Request::Resubmit { .. })));
+}
+
+#[test]
 fn payee_asks_for_an_outcome_that_no_checkpoint_has_brought() {
     let (mut world, mut desk, [gateway, shop, _]) = apps();
     let payer = world.add(10, 1_000);

@@ -102,7 +102,8 @@ fn either_party_delivers_sixty_late_payments_in_one_contact() {
         world.crash(party);
         visit_bank(&mut world, party, gateway, &ids);
         assert!(ids.iter().all(|id| world.word(party, id) == "settled"), "{is_payer} {knows_time}");
-        wait(&mut world, 6, &[party]);
+        // No notice says that the bank still has them, which adds 180 days.
+        wait(&mut world, 186, &[party]);
         assert_eq!(world.entries_stored(party), 60, "a restored bank needs them again");
         wait(&mut world, 2, &[party]);
         assert_eq!(world.entries_stored(party), 0);

@@ -185,8 +185,8 @@ fn refusal_is_kept_until_bank_returns_payment() {
     assert_eq!(world.word(payee, &id), "refused");
     let (entry, left) = receipts(&world);
     assert!(entry && left < kept, "the bank has heard, and the refusal is let go");
-    world.publish(payee, vec![world.bank.bulletin(1, crate::bank::START + 30 * 24 * 3600)]);
-    assert!(!receipts(&world).0, "the entry goes when claims have ended");
+    world.publish(payee, vec![world.bank.bulletin(9, crate::bank::START + 210 * 24 * 3600)]);
+    assert!(!receipts(&world).0, "the entry goes when its retention has ended");
 }
 
 /// After a restore from backup, the bank still has the checkpoint that settled a payment but has

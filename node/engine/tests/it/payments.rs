@@ -45,7 +45,7 @@ fn payment_settles_over_link_and_gossip() {
         assert_eq!(balance.grant.unwrap().left, amount(9_000));
         world.assert_converged();
         world.pass(600);
-        world.publish(payer, vec![world.bank.bulletin(1, crate::bank::START + 30 * 24 * 3600)]);
+        world.publish(payer, vec![world.bank.bulletin(9, crate::bank::START + 210 * 24 * 3600)]);
         world.pass(600);
         for device in [payer, payee] {
             assert_eq!(world.word(device, &id), "settled");
