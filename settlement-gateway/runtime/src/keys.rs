@@ -273,14 +273,16 @@ fn aged_key(installed: &[Certified], role: Role) -> Option<(Role, PublicKey)> {
     (age >= AGED_AFTER).then_some((other, current.key))
 }
 
-/// If a rotation of `role` would evict an issuing key's certificate from devices, returns the Unix
-/// time up to which that key can have signed.
+/// If a rotation of `role` would evict an issuing key's certificate from devices, or leave no room to
+/// retire both keys afterwards, returns the Unix time up to which that key can have signed.
 ///
 /// # Errors
 /// Fails if the certificates cannot be read.
 pub fn evicted_until(home: &Home, role: Role) -> Result<Option<u64>, KeysError> {
     let (network, installed) = (home.network()?, certificates::load_installed(home)?);
-    let added = 1 + usize::from(aged_key(&installed, role).is_some());
+    // Two new keys, and one that is certified again in between.
+    const RETIREMENTS: usize = 3;
+    let added = 1 + usize::from(aged_key(&installed, role).is_some()) + RETIREMENTS;
     let held = installed.iter().rev().take(CERTIFICATES_PER_BANK_MAX);
     let mut evicted = held.skip(CERTIFICATES_PER_BANK_MAX - added);
     let evicted = evicted.find(|it| it.roles == Role::Issue.bit() && !it.is_retired());

@@ -265,13 +265,16 @@ fn rotation_that_would_void_vouchers_is_refused() {
     let sheet = connect(&dir).ok("/v1/vouchers", &terms)["sheet"].to_string();
     let printed = connect(&dir).ok(&format!("/v1/vouchers/{sheet}/print"), &value!({}));
     assert_eq!(process.terminate().unwrap(), Some(0));
-    for role in [Role::Issue, Role::Settle].into_iter().cycle().take(13) {
+    for role in [Role::Issue, Role::Settle].into_iter().cycle().take(10) {
         keys::rotate(&home, &keys::Access::demo(), role, Duration::ZERO).unwrap();
     }
-    // The sixteenth certificate is the last that devices keep beside the first.
+    // Devices keep sixteen certificates, of which three are for retirements.
     let rotate = ["key", "rotate", "settle"];
     json(&dir, &rotate);
     fails(&dir, &rotate, 1, &sheet);
+    for in_use in ["10", "12"] {
+        json(&dir, &["key", "retire", in_use]);
+    }
     let _process = spawn(&dir);
     fails(&dir, &rotate, 1, &sheet);
     let (_, shop) = open(&connect(&dir), "Ravi", 2, 1, 1);
