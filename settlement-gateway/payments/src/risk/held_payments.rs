@@ -3,7 +3,6 @@
 //! The amount waits in escrow, in a hold identified by the payment's ID. A reviewer releases it to
 //! the payee or declines it; otherwise it expires and returns to the payer.
 
-use super::reviews::new_review;
 use crate::accounts::trial_balance::available_balance;
 use hundi_api::customer::PaymentReviewState;
 use hundi_gateway_service::error::Problem;
@@ -92,7 +91,7 @@ fn review_of(terms: &HoldTerms, rules: Vec<RuleMatch>) -> Review {
         payment: Some(payment),
         rules,
         until: terms.deadline,
-        ..new_review(id, ReviewCause::Held, terms.owner, terms.opened_at)
+        ..Review::new(id, ReviewCause::Held, terms.owner, terms.opened_at)
     }
 }
 

@@ -5,7 +5,6 @@
 //! which counts as a fraud flag until a reviewer clears it.
 
 use super::history::{self, JournalSnapshot};
-use super::reviews::new_review;
 use super::{Policy, held_payments, reviews};
 use hundi_gateway_runtime::bank::follower::{Follower, read_between};
 use hundi_gateway_service::Service;
@@ -154,7 +153,7 @@ async fn screen_account(
         let review = Review {
             payment: Some(payment),
             rules,
-            ..new_review(id, ReviewCause::Phone, account, app.clock.now())
+            ..Review::new(id, ReviewCause::Phone, account, app.clock.now())
         };
         app.with_db(move |db| risk::save_review(db, &review, None)).await?;
     }

@@ -10,8 +10,9 @@ use hundi_gateway_service::idempotency::keyed;
 use hundi_gateway_service::paging::{Page, Paged, paged};
 use hundi_gateway_service::posting::lookup;
 use hundi_gateway_service::rbac::{self, Principal};
+use hundi_gateway_service::safety::recovery_records::{Fact, record};
 use hundi_gateway_service::{Service, parse, validate};
-use hundi_gateway_storage::db::risk::Review;
+use hundi_gateway_storage::db::risk::{Review, ReviewOutline};
 use hundi_gateway_storage::db::{customer_details, risk};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::dto::change_requests::ApprovalReason;
@@ -72,24 +73,6 @@ pub(super) fn commands() -> Vec<Command> {
 }
 
 const NOTE_CHARS_MAX: usize = 1_000;
-
-/// Creates an open review with no payment, matched rules or note.
-pub(super) fn new_review(id: String, matter: ReviewCause, account: CustomerId, at: u64) -> Review {
-    let (state, account, name) = (State::Open, account.to_string(), String::new());
-    Review {
-        id,
-        matter,
-        state,
-        account,
-        name,
-        at,
-        payment: None,
-        rules: Vec::new(),
-        note: None,
-        until: None,
-        closed: None,
-    }
-}
 
 /// Filter for listing reviews. By default, all open reviews are returned.
 #[derive(Deserialize, IntoParams)]
@@ -218,7 +201,7 @@ async fn open_review(
         Some(id) => Some(find_payment(&app, account, id).await?),
         None => None,
     };
-    let new = Review { payment, note, ..new_review(id, matter, account, app.clock.now()) };
+    let new = Review { payment, note, ..Review::new(id, matter, account, app.clock.now()) };
     let stored = app.with_db(move |db| {
         // Repeated complaints about the same payment count as one dispute.
         let is_same = |it: &Review| {
@@ -232,15 +215,15 @@ async fn open_review(
             Some(before) => {
                 let is_retry = (before.matter, &before.note, &before.payment)
                     == (matter, &new.note, &new.payment);
-                Ok(Some(before.id).filter(|id| is_retry || *id != new.id))
+                Ok(Some(before).filter(|it| is_retry || it.id != new.id))
             }
             None if risk::review(db, &new.id)?.is_some() => Ok(None),
-            None => risk::save_review(db, &new, None).map(|()| Some(new.id)),
+            None => risk::save_review(db, &new, None).map(|()| Some(new)),
         }
     });
-    let id = stored.await?.ok_or_else(|| keyed::reference_used("another review"))?;
-    refresh_limits(&app, account).await?;
-    load_review(&app, &id).await.map(Into::into)
+    let stored = stored.await?.ok_or_else(|| keyed::reference_used("another review"))?;
+    journal(&app, account, ReviewOutline::new(account, &stored)).await?;
+    load_review(&app, &stored.id).await.map(Into::into)
 }
 
 /// Flags an account for fraud that the gateway detected itself. Idempotent by `id`.
@@ -252,12 +235,18 @@ pub async fn flag(
 ) -> Result<(), Problem> {
     let new = Review {
         note: Some(note),
-        ..new_review(CustomerId(id).to_string(), ReviewCause::Flag, account, app.clock.now())
+        ..Review::new(CustomerId(id).to_string(), ReviewCause::Flag, account, app.clock.now())
     };
+    let outline = ReviewOutline::new(account, &new);
     app.with_db(move |db| {
         risk::review(db, &new.id)?.map_or_else(|| risk::save_review(db, &new, None), |_| Ok(()))
     })
     .await?;
+    journal(app, account, outline).await
+}
+
+async fn journal(app: &Service, account: CustomerId, it: ReviewOutline) -> Result<(), Problem> {
+    record(app, Fact::Review(it)).await?;
     refresh_limits(app, account).await
 }
 
@@ -344,9 +333,8 @@ pub async fn close(
         .await?;
     } else if review.state != state {
         let account = parse(&review.account, "account")?;
-        let closed = Review { state, closed: Some(app.clock.now()), name: String::new(), ..review };
-        app.with_db(move |db| risk::save_review(db, &closed, None)).await?;
-        refresh_limits(&app, account).await?;
+        let outline = ReviewOutline::new(account, &review);
+        journal(&app, account, outline.decided(state == State::Confirmed, app.clock.now())).await?;
     }
     let review = load_review(&app, &id).await?;
     match review.state {

@@ -24,7 +24,7 @@ use hundi_gateway_storage::db::rails::{AcceptedRate, Component};
 use hundi_gateway_storage::db::recovery_codes::{CoolingOff, RecoveryCode};
 use hundi_gateway_storage::db::remittances::Remittance;
 use hundi_gateway_storage::db::revocations::Credential;
-use hundi_gateway_storage::db::risk::{ActiveModel, RuleChange};
+use hundi_gateway_storage::db::risk::{ActiveModel, ReviewOutline, RuleChange};
 use hundi_gateway_storage::db::villages::Village;
 use hundi_gateway_storage::db::{Database, complaints, external, orders, staff};
 use hundi_gateway_storage::journal::StoreError;
@@ -247,6 +247,8 @@ pub enum Fact {
     },
     /// A complaint or call needs an answer, or has got it.
     Complaint(complaints::Outline),
+    /// A dispute or fraud flag was opened or decided.
+    Review(ReviewOutline),
 }
 
 /// The assignment of an account to a customer login.
@@ -304,6 +306,7 @@ impl Fact {
             Self::Rule(rule) => ("rule", rule.name.clone().into_bytes()),
             Self::Model(_) => ("model", Vec::new()),
             Self::Village { account, .. } => ("village", account.0.to_vec()),
+            Self::Review(it) => ("review", it.decision.map(|_| it.id.clone().into_bytes())?),
             Self::Closed { .. }
             | Self::Complaint(_)
             | Self::External(_)
@@ -368,6 +371,7 @@ impl Fact {
             | Self::CoolingOff(_)
             | Self::Rule(_)
             | Self::Model(_)
+            | Self::Review(_)
             | Self::Toggled { .. } => true,
             Self::Till(_)
             | Self::TillExplained { .. }

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 /// Retention period of declined payment attempts, in seconds.
 pub const RETENTION_SECONDS: u64 = 90 * 86_400;
 
-/// Stands in for a complaint or answer of which only the [`Outline`] is left.
+/// The placeholder for a text of which only a recovery record is left.
 pub const LOST_TEXT: &str = "This text was lost in a restore: ask the customer.";
 
 /// Declined payment attempts, keyed by time and attempt id.
@@ -45,8 +45,8 @@ pub struct Call {
     pub answer: Option<StaffNote>,
 }
 
-/// What the journal records of a complaint or call that needs an answer. It has no texts or logins,
-/// because it cannot be erased.
+/// The recovery record of a complaint or call that needs an answer. It has no texts or logins,
+/// because the journal cannot be erased.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Outline {
     id: String,

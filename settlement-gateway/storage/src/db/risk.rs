@@ -1,5 +1,9 @@
 //! Risk storage: payment rules, scoring models, shop locations, score-based limits and reviews.
 
+mod outline;
+
+pub use outline::{ReviewOutline, forget_outlines};
+
 use super::collections::Collection;
 use super::feed::Notice;
 use super::rows::SqlStatement;
@@ -167,6 +171,25 @@ pub struct Review {
     pub until: Option<u64>,
     /// When the review was closed, in Unix seconds.
     pub closed: Option<u64>,
+}
+
+impl Review {
+    /// Creates an open review with no payment, matched rules or note.
+    pub fn new(id: String, matter: ReviewCause, account: CustomerId, at: u64) -> Self {
+        Self {
+            id,
+            matter,
+            state: State::Open,
+            account: account.to_string(),
+            name: String::new(),
+            at,
+            payment: None,
+            rules: Vec::new(),
+            note: None,
+            until: None,
+            closed: None,
+        }
+    }
 }
 
 impl From<Review> for dto::Review {

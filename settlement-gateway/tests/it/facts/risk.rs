@@ -1,6 +1,6 @@
-//! After a restore, the scoring model and villagers' terms are the newest ones.
+//! After a restore, the scoring model, fraud flags and villagers' terms are the newest ones.
 
-use super::Site;
+use super::{Site, text};
 use crate::client::Api;
 use hundi_risk::facts::Input;
 use serde_json::{Map, Value, json};
@@ -37,6 +37,30 @@ fn scoring_model_survives_a_restore() {
     });
     assert_eq!([30, 20].map(|base| store(&site.bank(), base)), [3, 2]);
     assert_eq!(site.bank().post("/v1/risk/models", &model(40, 30)).0, 400);
+}
+
+#[test]
+fn flags_and_disputes_survive_a_restore() {
+    let mut site = Site::new();
+    let [(_, account)] = site.customers(100);
+    let open = |bank: &Api, kind, note| {
+        let review = bank.ok(&format!("/v1/accounts/{account}/{kind}"), &json!({ "note": note }));
+        format!("/v1/reviews/{}", text(&review["id"]))
+    };
+    let old = open(&site.bank(), "flag", "Seen with two phones");
+    site.back_up();
+    let [waiting, revised] = ["flag", "dispute"].map(|it| open(&site.bank(), it, "Short weight"));
+    for (review, decision) in [(&old, "confirm"), (&revised, "confirm"), (&revised, "clear")] {
+        site.bank().ok(&format!("{review}/{decision}"), &json!({}));
+    }
+    site.survives(|bank, _| {
+        let [old, waiting, revised] = [&old, &waiting, &revised].map(|it| bank.read(it));
+        let statuses = [&old, &waiting, &revised].map(|it| text(&it["status"]));
+        assert_eq!(statuses, ["confirmed", "open", "cleared"]);
+        assert_eq!([&old["note"], &revised["matter"]], ["Seen with two phones", "dispute"]);
+        assert_eq!(bank.read("/v1/reviews")["reviews"], json!([waiting]));
+    });
+    site.assert_journal_lacks(&["two phones", "Short weight"]);
 }
 
 #[test]

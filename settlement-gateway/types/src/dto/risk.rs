@@ -3,6 +3,7 @@
 //! A scorecard is a scoring model that adds up points for each of an account's risk factors
 //! (inputs).
 
+use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_risk::card::Card;
 use hundi_risk::facts::Input;
 use hundi_risk::flows::{FlowKind, FlowRule};
@@ -301,6 +302,8 @@ pub struct SetPlace {
 
 /// The cause of a risk review.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+// The journal stores a variant's index, so only append variants.
+#[derive(BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 #[schema(as = ReviewMatter)]
 pub enum ReviewCause {

@@ -33,6 +33,7 @@ impl Fact {
             | Self::Order(_)
             | Self::RecoveryCode(_)
             | Self::Complaint(_)
+            | Self::Review(_)
             | Self::External(_) => true,
             Self::Pause { .. }
             | Self::Booked(_)
@@ -141,6 +142,7 @@ impl Fact {
             Self::Model(ref model) => model.store_stmts()?,
             Self::Village { account, ref terms } => terms.store_stmts(db, &account)?,
             Self::Complaint(ref outline) => outline.restore_stmts(db)?,
+            Self::Review(ref outline) => outline.store_stmts(db)?,
             Self::CoreLink(ref link) => link.store_stmts()?,
             Self::Membership { bank, is_listed } => {
                 let key = bank.to_be_bytes();
