@@ -2,8 +2,9 @@
 
 use super::holds::FROZEN_ADVICE;
 use super::run::SettingsArgs;
-use anyhow::Context;
+use anyhow::{Context, anyhow};
 use clap::Args;
+use hundi_gateway_runtime::config::settings::Settings;
 use hundi_gateway_runtime::recovery::rebuild::accounts::{AccountsError, AccountsFile};
 use hundi_gateway_runtime::recovery::rebuild::{
     RebuildError, RebuildReport, Run, from_backup, from_journal, from_records, gaps,
@@ -51,6 +52,9 @@ pub(crate) struct RebuildArgs {
     /// needs it; the bank's keys open any other.
     #[arg(long, value_name = "FILE")]
     identity: Option<PathBuf>,
+    /// Restore the backup although the bank has an off-site copy, which is usually newer.
+    #[arg(long, requires = "from_backup")]
+    accept_outdated: bool,
     /// Report the result and any missing data without changing anything.
     #[arg(long)]
     dry_run: bool,
@@ -80,6 +84,9 @@ pub(super) fn rebuild(dir: &Path, mut args: RebuildArgs) -> Result<Report, Failu
         return Ok(report);
     }
     if let Some(from) = &args.from_backup {
+        if run == Run::Real && !args.accept_outdated {
+            check_no_offsite_copy(home, &settings)?;
+        }
         let (books, until) = from_backup(home, &settings, from, run).map_err(failure)?;
         let mut report = report(&books, None, run);
         if run == Run::Real {
@@ -165,6 +172,16 @@ pub(super) fn rebuild(dir: &Path, mut args: RebuildArgs) -> Result<Report, Failu
     Ok(report)
 }
 
+/// Books from a backup would become the copy's newest series, and so displace later changes.
+fn check_no_offsite_copy(home: &Home, settings: &Settings) -> Result<(), Failure> {
+    super::doctor::deployment(home, settings).backups.offsite.map_or(Ok(()), |address| {
+        Err(Failure::usage(anyhow!(
+            "the off-site copy is usually newer than a backup: run `hundi-gateway restore {address} \
+             --identity FILE` instead. If that copy is lost, add --accept-outdated"
+        )))
+    })
+}
+
 fn parse_file<T>(
     file: &Path,
     read: impl FnOnce(&[u8]) -> Result<T, AccountsError>,
@@ -247,7 +264,7 @@ const DATABASE_ONLY: [&str; 9] = [
     "requests for money",
     "invitations",
     "standing rules",
-    "unused scoring models, disputes, flags and complaints' texts",
+    "unused scoring models, and the texts of complaints, disputes and flags",
     "the audit log and pending approvals",
 ];
 /// Maximum number of accounts to print whose customer name could not be recovered. `--json` lists

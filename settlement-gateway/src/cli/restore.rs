@@ -145,6 +145,11 @@ pub(super) fn execute(dir: &Path, args: RestoreArgs) -> Result<Report, Failure> 
     restored.unchecked.iter().for_each(|it| add("not checked  ", it));
     blockers.iter().for_each(|it| add("CANNOT START ", it));
     match (&restored.stopped, run) {
+        (Some(why), _) if args.series.is_some() && restored.loss_code.is_none() => {
+            let instead = "Or go on without the later series' changes: start the gateway, and run \
+                           the `resume --lost` command that `status` prints";
+            add("STOPPED      ", &format!("{why}. {instead}"));
+        }
         (Some(why), _) => add("STOPPED      ", why),
         (None, _) if !blockers.is_empty() => {
             add("", "The books are whole. Correct the above, then start the gateway.")

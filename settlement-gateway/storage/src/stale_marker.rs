@@ -61,7 +61,8 @@ impl fmt::Display for StaleJournal {
         let files: Vec<String> = self.files.iter().map(|it| it.display().to_string()).collect();
         let files = files.join(" and ");
         if self.operations == 0 {
-            let how = "is missing or has no records of this journal: mount its disk";
+            let how =
+                "is missing or has no records of this journal: mount its disk, unless it is lost";
             return write!(f, "the operations file {files} {how}");
         }
         let sums = self

@@ -154,8 +154,8 @@ pub(super) fn checklist(bank: &Bank, settings: &Settings, lost: Lost) -> Vec<Tas
 pub fn clearing_files(bank: &Bank) -> Option<Task> {
     // The text determines the ID by which an open task is found.
     let detail = "Run `clearing take` on your own clearing files that the books may lack, oldest \
-        first, then on the other banks'. Members' clearings return by themselves. Then close this \
-        task, which stops clearing by file";
+        first, then on the other banks'. Members' clearings return by themselves. Clearing by \
+        file is refused until you close this task. A bank that has never cleared can close it at once";
     (bank.network().definition().banks.len() > 1).then(|| Task::manual(detail.to_owned()))
 }
 

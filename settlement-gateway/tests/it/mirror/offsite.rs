@@ -244,12 +244,13 @@ fn objects_that_the_bank_did_not_sign_are_named_and_stop_nothing() {
     other_process.terminate().unwrap();
     let (own, foreign) = (bank.series(), other.series());
     let [folder, own, foreign] = [own.parent().unwrap(), &own, &foreign].map(Path::display);
-    // Another bank's series, this bank's under another name, a file, and increments.
+    // Another bank's series, this bank's under another name, a file, and an increment that fits no memory.
     let names = ["999999-other", "000002-copied", "18446744073709551615-file", "log/0000099999"];
     bank.shell(&format!(
         "cp -a {foreign} {folder}/{}; cp -a {own} {folder}/{}; touch {folder}/{}; cp $(ls {own}/log/* | tail -1) {own}/{}",
         names[0], names[1], names[2], names[3]
     ));
+    bank.shell(&format!("truncate -s 1T {own}/{}", names[3]));
     let (process, api) = bank.start();
     let status = until(&api, "/v1/status", |it| {
         it["stopped"] == true || names.iter().all(|name| it["findings"].to_string().contains(name))
@@ -284,7 +285,8 @@ fn series_from_before_a_rebuild_is_listed_and_can_be_restored() {
 
     bank.lose_machine();
     bank.shell("mkdir disk");
-    report(&bank.dir, &["rebuild", "--from-backup", &backup]);
+    fails(&bank.dir, &["rebuild", "--from-backup", &backup], 2, &bank.path("far"));
+    report(&bank.dir, &["rebuild", "--from-backup", &backup, "--accept-outdated"]);
     let (process, api) = bank.start();
     api.ok("/v1/resume", &json!({ "lost": api.read("/v1/status")["newer"]["number"] }));
     shipped(&api);

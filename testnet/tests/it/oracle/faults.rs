@@ -298,7 +298,7 @@ fn rebuild(run: &mut Run, are_phones_late: bool) -> Result<()> {
     fs::write(run.cluster.path("phones"), container::encode(items.map(Vec::as_slice))?)?;
     run.cluster.lose_mirror()?;
     run.cluster.install()?;
-    run.cluster.command(&["rebuild", "--from-backup", "backup"])?;
+    run.cluster.command(&["rebuild", "--from-backup", "backup", "--accept-outdated"])?;
     let args = ["rebuild", "phones", "--operations=operations-0", "--operations=operations-1"];
     match run.cluster.command(&args[..2 + run.cluster.size()]) {
         // Debts and interbank settlements cannot be restored until the phones resubmit their

@@ -23,13 +23,15 @@ use hundi_journal::input::Keys;
 use hundi_ledger::codec;
 use hundi_node_runtime::home::Home;
 use std::fs::{self, File};
-use std::io::{self, Error, Read};
+use std::io::{self, Error, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// The size of a base's parts before compression. A failed upload repeats one part.
 const PART_BYTES: u64 = 8 << 20;
 const PART_ATTEMPTS: usize = 3;
+/// Room for the `age` header of hundreds of recipients.
+const HEADER_BYTES_MAX: u64 = 64 << 10;
 /// How many bases stay whatever their age, in case the clock is wrong.
 const KEPT_MIN: usize = 3;
 /// From this number on, a series counts only if the bank has signed it, so that no stray name can use
@@ -161,7 +163,7 @@ impl Shipper {
         Ok(series.base.map_or(Shipment::NeedsBase, |_| Shipment::Until(pending.at)))
     }
 
-    /// Whether the bank has signed anything after `series`. Notes what only looks so.
+    /// Whether the bank has signed anything after `series`. Records the unsigned later objects.
     fn is_overtaken(&self, series: &Series, is_compared: &mut bool) -> io::Result<bool> {
         // A bank that was restored elsewhere begins a later series.
         let mut later = list_numbered(&self.store, "")?;
@@ -190,7 +192,7 @@ impl Shipper {
 
     fn has_signed_any(&self, names: &[String]) -> io::Result<bool> {
         for name in names {
-            if let Some(stamp) = self.store.get(name)?.and_then(|it| Stamp::read(&it))
+            if let Some(stamp) = self.header(name)?.and_then(|it| Stamp::read(&it))
                 && let Some(key) =
                     self.anchor.signer((&self.genesis, &stamp.certificate), &self.folder)
                 && stamp.is_for(name, &key)
@@ -199,6 +201,14 @@ impl Shipper {
             }
         }
         Ok(false)
+    }
+
+    /// Reads the start of an object that anybody may have put there.
+    fn header(&self, name: &str) -> io::Result<Option<Vec<u8>>> {
+        self.store.get_start(name, HEADER_BYTES_MAX).or_else(|error| match error.kind() {
+            ErrorKind::PermissionDenied => Ok(None),
+            _ => Err(error),
+        })
     }
 
     fn seal(&self, name: &str, content: &impl BorshSerialize) -> io::Result<(Vec<u8>, [u8; 32])> {

@@ -6,7 +6,7 @@ use hundi_node_runtime::home::{Home, HomeError, read_private, replace_private};
 use rusty_s3::actions::ListObjectsV2;
 use rusty_s3::{Bucket, Credentials, S3Action, UrlStyle};
 use std::collections::BTreeMap;
-use std::io::{self, Error, ErrorKind};
+use std::io::{self, Error, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -106,22 +106,26 @@ impl Store {
                 replace_private(&path, bytes).map_err(Error::other)
             }
             Backend::Bucket(s3) => {
-                s3.send(
-                    Method::PUT,
-                    s3.bucket.put_object(Some(&s3.credentials), &key),
-                    Some(bytes),
-                )?;
-                Ok(())
+                let action = s3.bucket.put_object(Some(&s3.credentials), &key);
+                s3.send(Method::PUT, action, Some(bytes), OBJECT_BYTES_MAX).map(drop)
             }
         }
     }
 
+    /// Returns an object. One that is larger than any that the bank writes comes back truncated.
     pub(super) fn get(&self, name: &str) -> io::Result<Option<Vec<u8>>> {
+        self.get_start(name, OBJECT_BYTES_MAX)
+    }
+
+    pub(super) fn get_start(&self, name: &str, bytes_max: u64) -> io::Result<Option<Vec<u8>>> {
         let key = format!("{}{name}", self.prefix);
         if_found(match &self.backend {
-            Backend::Folder(root) => fs::read(mounted(root)?.join(key)),
+            Backend::Folder(root) => {
+                fs::File::open(mounted(root)?.join(key)).and_then(|it| read_start(it, bytes_max))
+            }
             Backend::Bucket(s3) => {
-                s3.send(Method::GET, s3.bucket.get_object(Some(&s3.credentials), &key), None)
+                let action = s3.bucket.get_object(Some(&s3.credentials), &key);
+                s3.send(Method::GET, action, None, bytes_max)
             }
         })
     }
@@ -139,7 +143,7 @@ impl Store {
             }
             Backend::Bucket(s3) => {
                 let action = s3.bucket.delete_object(Some(&s3.credentials), &key);
-                if_found(s3.send(Method::DELETE, action, None)).map(drop)
+                if_found(s3.send(Method::DELETE, action, None, OBJECT_BYTES_MAX)).map(drop)
             }
         }
     }
@@ -174,6 +178,11 @@ impl Store {
 fn mounted(root: &Path) -> io::Result<PathBuf> {
     let missing = || Error::other("the folder is missing: check its path, and mount its disk");
     root.is_dir().then(|| root.to_owned()).ok_or_else(missing)
+}
+
+fn read_start(source: impl Read, bytes_max: u64) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    source.take(bytes_max).read_to_end(&mut bytes).map(|_| bytes)
 }
 
 /// As in a bucket, a file has no entries, and a folder no content.
@@ -232,12 +241,13 @@ impl S3 {
         Ok(Self { bucket, credentials, agent: config.build().into() })
     }
 
-    /// Returns the response's body. Only a missing object is [`ErrorKind::NotFound`].
+    /// Returns the start of the response's body. Only a missing object is [`ErrorKind::NotFound`].
     fn send<'a>(
         &self,
         method: Method,
         action: impl S3Action<'a>,
         body: Option<&[u8]>,
+        bytes_max: u64,
     ) -> io::Result<Vec<u8>> {
         let url = action.sign(TRANSFER_TIMEOUT);
         let request = Request::builder().method(method).uri(url.as_str()).body(());
@@ -246,10 +256,11 @@ impl S3 {
             Some(bytes) => self.agent.run(request.map(|()| bytes)),
             None => self.agent.run(request),
         };
-        let failed = |error| Error::other(format!("the server does not answer ({error})"));
+        let failed =
+            |error: ureq::Error| Error::other(format!("the server does not answer ({error})"));
         let mut response = response.map_err(failed)?;
-        let body = response.body_mut().with_config().limit(OBJECT_BYTES_MAX).read_to_vec();
-        let (status, body) = (response.status(), body.map_err(failed)?);
+        let body = read_start(response.body_mut().as_reader(), bytes_max);
+        let (status, body) = (response.status(), body.map_err(|it| failed(it.into()))?);
         if status.is_success() {
             return Ok(body);
         }
@@ -277,7 +288,7 @@ impl S3 {
                 (None, Some(after)) => action.with_start_after(after),
                 (None, None) => {}
             }
-            let body = self.send(Method::GET, action, None)?;
+            let body = self.send(Method::GET, action, None, OBJECT_BYTES_MAX)?;
             let page = ListObjectsV2::parse_response(&String::from_utf8_lossy(&body));
             let page = page.map_err(|_| Error::other("the server's answer is no S3 listing"))?;
             found.extend(page.contents.into_iter().map(|it| (it.key, it.size.unwrap_or(0))));
