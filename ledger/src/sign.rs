@@ -146,7 +146,7 @@ impl Verifier {
         self.ahead.extend(items.map(|(key, id, signature)| (id, (key, signature))));
     }
 
-    /// Lets the next [`Verifier::verify`] of each of these signatures succeed without any check.
+    /// Lets [`Verifier::verify`] accept and cache each of these signatures without any check.
     /// **Only for signatures that the caller has itself made or verified.**
     pub fn assume_valid(&mut self, items: impl IntoIterator<Item = (PublicKey, Hash, Signature)>) {
         self.ahead.extend(items.into_iter().map(|(key, id, signature)| (id, (key, signature))));

@@ -445,9 +445,14 @@ fn commit_between_compaction_steps_is_not_overwritten_by_a_copy() {
 
 #[test]
 fn concurrent_reads_find_all_keys_during_compaction() {
+    reads_during_compaction(|_| ());
+    reads_during_compaction(Store::defer_index_syncs);
+}
+
+fn reads_during_compaction(prepare: fn(&Store)) {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = open(dir.path());
-    store.defer_index_syncs();
+    prepare(&store);
     let fixed: Vec<_> = (0..30u8).map(|n| put(b"fixed", &[n], &[n; 500])).collect();
     store.commit(&fixed).unwrap();
     let done = std::sync::atomic::AtomicBool::new(false);

@@ -337,7 +337,7 @@ struct Ending {
     state: MoneyRequestState,
     /// The state in the database, and the notification's name.
     word: &'static str,
-    /// What claims the request's ID in the journal.
+    /// The value of the journal record that ends the request.
     mark: [u8; 16],
 }
 

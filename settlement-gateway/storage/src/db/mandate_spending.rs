@@ -130,8 +130,8 @@ pub fn reserve(
     }
 }
 
-/// Whether a payment has made a reservation of nothing, as it does before it
-/// returns offline funds, which no top-up may then take back.
+/// Whether a payment has a zero-amount reservation. It makes one before it returns offline funds,
+/// which no top-up may then take back.
 pub fn is_recalling(db: &dyn Database, mandate: &MandateId, now: u64) -> Result<bool, StoreError> {
     let attempts = RESERVED.get(db, &mandate.0)?.unwrap_or_default().attempts;
     Ok(attempts.iter().any(|(_, it)| it.minor == 0 && it.at.abs_diff(now) < RECALL_SECONDS_MAX))
