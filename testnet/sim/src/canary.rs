@@ -7,6 +7,7 @@ use super::world::World;
 use clap::ValueEnum;
 use hundi_auditor::facts::Answer;
 use hundi_journal::event::{Change, Event};
+use hundi_journal::transaction::{Key, Posting, Side, Transaction};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::item::Item;
@@ -47,11 +48,13 @@ pub enum Bug {
     /// The bank starts although its second copy of deposits and holds (the operations file) shows
     /// that its journal is stale.
     IgnoresOperationsFile,
+    /// A lost sale that comes back is settled in full, although staff have paid it out.
+    ForgetsPayOut,
 }
 
 impl Bug {
     /// All deliberate bugs.
-    pub const ALL: [Self; 16] = [
+    pub const ALL: [Self; 17] = [
         Self::SendsBeforePersist,
         Self::LyingDisk,
         Self::IgnoresReadErrors,
@@ -68,6 +71,7 @@ impl Bug {
         Self::LosesPaymentsOfCheats,
         Self::ChangesAnswers,
         Self::IgnoresOperationsFile,
+        Self::ForgetsPayOut,
     ];
 
     /// Returns the invariant whose checker must detect this bug.
@@ -84,7 +88,7 @@ impl Bug {
             Self::OverdrawsGuarantee | Self::PaysLate => Invariant::LossRule,
             Self::HidesPayments => Invariant::PayeeLearns,
             Self::LosesPaymentsOfCheats => Invariant::PaidInTime,
-            Self::PostsTwice | Self::ChangesAnswers => Invariant::ExactlyOnce,
+            Self::PostsTwice | Self::ChangesAnswers | Self::ForgetsPayOut => Invariant::ExactlyOnce,
         }
     }
 
@@ -116,6 +120,14 @@ impl Bug {
             _ => {}
         }
         bent
+    }
+
+    /// Whether this bug omits a posting to a payee's account. Only the check of pay-outs asks, because
+    /// the journal's checkers would otherwise fail first.
+    pub(super) fn omits_posting(self, transaction: &Transaction, posting: &Posting) -> bool {
+        self == Self::ForgetsPayOut
+            && matches!(transaction.key(), Key::Settle(_))
+            && posting.side == Side::Debit
     }
 
     /// Injects this bug into a bank's response. `again` is set if the bank has already responded

@@ -4,6 +4,7 @@
 
 use super::Invariant;
 use super::bank::BankHost;
+use super::canary::Bug;
 use super::check::ObservedJournal;
 use super::world::World;
 use hundi_engine::Control;
@@ -13,7 +14,7 @@ use hundi_journal::bank::{Bank, HandleError};
 use hundi_journal::cover::Action;
 use hundi_journal::input::Keys;
 use hundi_journal::output::Outputs;
-use hundi_journal::transaction::{Posting, Transaction};
+use hundi_journal::transaction::Posting;
 use hundi_ledger::cover::{ClaimError, CoverClaim, CoverTerms};
 use hundi_ledger::id::{Hash, PublicKey};
 use hundi_ledger::money::Amount;
@@ -168,7 +169,8 @@ impl World {
     pub(super) fn check_pay_outs(&mut self) {
         let honest = self.hosts.iter().zip(&self.truth.books);
         let mut honest = honest.filter(|(host, _)| !self.truth.compromised.contains(&host.number));
-        if let Some(what) = honest.find_map(|(host, books)| overpaid_account(host, books)) {
+        let bug = self.canary;
+        if let Some(what) = honest.find_map(|(host, books)| overpaid_account(host, books, bug)) {
             self.report_violation(Invariant::ExactlyOnce, what);
         }
     }
@@ -187,14 +189,14 @@ impl World {
 
 /// Describes an account that has received more than its lost sales under one grant. A pay-out names
 /// no sale, so only their sum can be checked.
-fn overpaid_account(host: &BankHost, books: &ObservedJournal) -> Option<String> {
+fn overpaid_account(host: &BankHost, books: &ObservedJournal, bug: Option<Bug>) -> Option<String> {
     let mut totals: BTreeMap<_, [i128; 3]> = BTreeMap::new();
     for (bank, sale) in host.lost_sales() {
         let (Some(account), header) = (sale.account(bank), &sale.header) else { continue };
         let paid_out = i128::from(sale.paid_out(bank));
         let direct = bank.first_payout(&sale.id);
         let direct = direct.filter(|it| it.is_direct && !books.reversed.contains(&sale.id));
-        let received = credited(host, &sale.id, account)
+        let received = credited(host, &sale.id, account, bug)
             + direct.map_or(0, |it| i128::from(it.amount.minor()));
         if paid_out > 0 || received != 0 || books.settled.contains(&sale.id) {
             let total = totals.entry((header.author, header.serial, account)).or_default();
@@ -214,10 +216,13 @@ fn overpaid_account(host: &BankHost, books: &ObservedJournal) -> Option<String> 
 }
 
 /// Returns what an entry's settlement and return have credited to an account, in minor units.
-fn credited(host: &BankHost, id: &Hash, account: CustomerId) -> i128 {
+fn credited(host: &BankHost, id: &Hash, account: CustomerId, bug: Option<Bug>) -> i128 {
     let transactions = host.events().iter().flat_map(|event| {
         event.transactions.iter().filter(|it| event.cause(it).entry() == Some(*id))
     });
-    let postings = transactions.flat_map(Transaction::postings);
+    let postings = transactions.flat_map(|transaction| {
+        let postings = transaction.postings().iter();
+        postings.filter(move |it| bug.is_none_or(|bug| !bug.omits_posting(transaction, it)))
+    });
     postings.filter(|it| it.account == Account::Customer(account)).map(Posting::signed).sum()
 }

@@ -40,10 +40,12 @@ pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
 
 /// Returns whether a payment came late to a replaced journal, and is still owed or was denied by
 /// staff. A rebuild replays such a debt under an estimated time, which can be before the deadline.
-fn is_replayed_debt(bank: &Bank<'_>, decision: &Decision<'_>) -> bool {
+pub(super) fn is_replayed_debt(bank: &Bank<'_>, decision: &Decision<'_>) -> bool {
     let id = decision.entry.id;
     let mut open = bank.facts.debts.last().into_iter().flat_map(|list| &list.open);
-    bank.facts.lost_answers().any(|it| it.entry == id && it.outcome == Some(CONTESTED))
+    let is_late = |clock_s: u32| decision.grant.is_some_and(|it| clock_s >= it.claim_until);
+    let mut lost = bank.facts.lost_answers().filter(|it| it.entry == id);
+    lost.any(|it| it.outcome == Some(CONTESTED) && is_late(it.clock_s))
         && (open.any(|debt| debt.entry == id) || is_denied(bank, decision))
 }
 

@@ -2,7 +2,7 @@
 //! specification's "Late payments" section: each is paid once from its payer's account, or is owed.
 
 use super::exactly_once::{RETURNED, SETTLED};
-use super::honest_loss::{honestly_accepted, is_waived};
+use super::honest_loss::{honestly_accepted, is_replayed_debt, is_waived};
 use super::loss::is_payee_account;
 use super::violation;
 use crate::books::{Books, sum};
@@ -26,7 +26,8 @@ pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
         let books = Books::until(known, bank.facts, list.step);
         for (id, decision) in &bank.intake.decisions {
             let is_due = decision.due == Expectation::Owed
-                || accepted.contains(id) && decision.is_late()
+                || accepted.contains(id)
+                    && (decision.is_late() || is_replayed_debt(bank, decision))
                 || is_cheats_debt(bank, decision);
             if is_due
                 && decision.arrival.step < list.step

@@ -29,14 +29,18 @@ pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
                 || lost_grants.contains(&grant) && !bank.intake.grants.contains_key(&grant))
     };
     let signed = known.facts.signings.iter().filter_map(|it| known.entry(&known.item(it.item)?.id));
-    // It also stays before a refund that waits for such an entry.
-    let original = |refund: &Entry| match bank.intake.decisions.get(&refund.id)?.plaintext {
-        Some(Plaintext::Refund { original, .. }) => known.entry(&original),
-        _ => None,
+    // It also stays before a refund that waits for such an entry, but that wait must end.
+    let awaited = |refund: &Entry, visit: &Visit| {
+        let decision = bank.intake.decisions.get(&refund.id)?;
+        let Some(Plaintext::Refund { original, .. }) = decision.plaintext else { return None };
+        let mut answers = bank.facts.answers.iter();
+        let decided = answers.find(|it| it.entry == refund.id && it.outcome.is_some())?;
+        let is_waiting = decision.arrival.step < visit.step && visit.clock_s <= decided.clock_s;
+        known.entry(&original).filter(|_| is_waiting)
     };
     let has_gap = |visit: &Visit| {
         let own = signed.clone().filter(|it| it.header.author == visit.author);
-        let mut needed = own.flat_map(|it| [Some(it), original(it)]).flatten();
+        let mut needed = own.flat_map(|it| [Some(it), awaited(it, visit)]).flatten();
         !bank.facts.restores.is_empty() && needed.any(|it| is_lost(it, visit.step))
     };
     let visits = known.facts.visits.iter().filter(|it| {

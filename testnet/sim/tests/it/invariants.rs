@@ -209,6 +209,9 @@ fn colluding_double_spenders_cannot_exceed_bank_compensation_limit() {
 
 /// Runs seeds with an injected bug, and returns the first invariant that fails.
 fn catch(bug: Bug) -> Invariant {
+    if bug == Bug::ForgetsPayOut {
+        return crate::restores::catch_forgotten_pay_out();
+    }
     let faults = match bug {
         Bug::IgnoresReadErrors => {
             json!({ "crash": 20, "full-disk": 3, "slow-disk": 1, "read-errors": 40 })

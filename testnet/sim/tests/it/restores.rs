@@ -1,16 +1,22 @@
 //! Recorded runs in which a bank is restored from a backup.
 
+use hundi_sim::canary::Bug;
 use hundi_sim::report::Counters;
-use hundi_sim::run;
 use hundi_sim::scenario::{Fixed, Scenario};
+use hundi_sim::{Invariant, run};
 use serde_json::{Value, json};
+
+const LOST_SALE_SEED: u64 = 5_107;
+
+fn scenario(seed: u64, mut parts: Value) -> Scenario {
+    parts["visits"] = json!(true);
+    Scenario::of(seed, &Fixed { parts: Some(parts), ..Fixed::default() }).unwrap()
+}
 
 /// Runs a recorded scenario, and asserts that no invariant is violated.
 #[track_caller]
-fn passing_run(seed: u64, mut parts: Value) -> Counters {
-    parts["visits"] = json!(true);
-    let fixed = Fixed { parts: Some(parts), ..Fixed::default() };
-    let run = run(seed, &Scenario::of(seed, &fixed).unwrap(), None).unwrap();
+fn passing_run(seed: u64, parts: Value) -> Counters {
+    let run = run(seed, &scenario(seed, parts), None).unwrap();
     assert_eq!(run.violation, None, "seed {seed}");
     run.counters
 }
@@ -42,7 +48,20 @@ fn phone_gets_its_grant_from_a_journal_that_was_put_back() {
 #[test]
 #[ignore = "long: a simulated morning"]
 fn lost_sale_of_a_double_spender_is_paid_out_once() {
-    let parts = json!({
+    assert!(passing_run(LOST_SALE_SEED, lost_sale()).paid_out > 0);
+}
+
+/// Returns the invariant that fails if the bank settles that sale in full. Few random runs pay out.
+pub(crate) fn catch_forgotten_pay_out() -> Invariant {
+    let scenario = scenario(LOST_SALE_SEED, lost_sale());
+    let run = run(LOST_SALE_SEED, &scenario, Some(Bug::ForgetsPayOut)).unwrap();
+    let violation = run.violation.expect("the second payment was not caught");
+    assert!(violation.what.contains("are paid twice"), "{violation:?}");
+    violation.invariant
+}
+
+fn lost_sale() -> Value {
+    json!({
         "nodes": 13, "gateways": 2, "banks": 1, "minutes": 30, "expiry_minutes": 1440,
         "claim_minutes": 10080,
         "radio": {
@@ -52,8 +71,7 @@ fn lost_sale_of_a_double_spender_is_paid_out_once() {
         "faults": { "bank-restored": 3 },
         "adversaries": ["colluder", "wrong-key", "false-total", "liar-in-sync"],
         "ways": { "steady_percent": 100, "standing": 4, "cash": 16 },
-    });
-    assert!(passing_run(5_107, parts).paid_out > 0);
+    })
 }
 
 /// Regression: the auditor expected an outcome for a refund whose original was under a lost grant.
