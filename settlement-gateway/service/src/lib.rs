@@ -146,6 +146,14 @@ impl Service {
         run_blocking(Box::new(move || Ok(Box::new(query(&*db)?))))
     }
 
+    /// Like [`Self::with_db`], for a report that only reads, with queries for each of its rows.
+    pub fn with_db_view<T: Send + 'static>(
+        &self,
+        query: impl FnOnce(&dyn Database) -> Result<T, StoreError> + Send + 'static,
+    ) -> impl Future<Output = Result<T, Problem>> {
+        self.with_db(move |db| query(db.read_view()?.as_deref().unwrap_or(db)))
+    }
+
     /// Like [`Self::with_db`], and passes the time at which the query runs.
     pub fn with_db_at<T: Send + 'static>(
         &self,

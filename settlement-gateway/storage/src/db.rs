@@ -233,6 +233,14 @@ pub trait Database: Rows + Debug + Send + Sync {
         Ok(())
     }
 
+    /// Returns a read-only view, if the backend answers many queries faster through one.
+    ///
+    /// # Errors
+    /// See [`StoreError`].
+    fn read_view(&self) -> Result<Option<Box<dyn Database>>, StoreError> {
+        Ok(None)
+    }
+
     /// Returns the outbox of the mirror, if there is one.
     fn outbox(&self) -> Option<crate::mirror::outbox::Outbox> {
         None

@@ -9,7 +9,7 @@ use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::posting::lookup;
 use hundi_gateway_storage::db::kill_switches::DEVICE_TIER;
-use hundi_gateway_storage::db::{Database, customer_details, if_migrated, risk};
+use hundi_gateway_storage::db::{Database, customer_details, risk};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::house::is_savings;
 use hundi_gateway_types::base::terminal_key;
@@ -234,8 +234,8 @@ fn add_customer_data(
     history.payments.retain(|it| !own.contains(&CustomerId(it.to)));
     history.payments.sort_by_key(|it| it.at);
     history.since = history.devices.iter().map(|it| it.since).fold(history.since, u64::min);
-    history.tier =
-        if_migrated(customer_details::login(db, account))?.map_or(DEVICE_TIER, |it| it.tier);
+    let login = customer_details::login_among(db, account, &own)?;
+    history.tier = login.map_or(DEVICE_TIER, |it| it.tier);
     Ok(AccountHistory { unit: 10_u64.pow(decimals(currency)), ..history })
 }
 
@@ -364,7 +364,7 @@ pub(super) async fn load_by_account(app: &Service, from: u64) -> Result<Historie
         journal.sound().map(|()| (histories, device_states))
     });
     let (mut histories, device_states) = read.await?;
-    let mut all = Histories::new();
+    let mut all = Vec::new();
     for accounts in app
         .with_db(|db| db.accounts())
         .await?
@@ -387,15 +387,13 @@ pub(super) async fn load_by_account(app: &Service, from: u64) -> Result<Historie
                 AccountHistory { devices: devices.into_iter().map(dated).collect(), ..history };
             (!history.devices.is_empty() || !history.payments.is_empty()).then_some((of, history))
         };
-        let part: Vec<_> = known.await?.into_iter().filter_map(history).collect();
-        let whole = app.with_db(move |db| {
-            let whole = |((account, currency), history)| {
-                add_customer_data(db, &account, currency, history)
-                    .map(|it| (account, (currency, it)))
-            };
-            part.into_iter().map(whole).collect::<Result<Vec<_>, _>>()
-        });
-        all.extend(whole.await?);
+        all.extend(known.await?.into_iter().filter_map(history));
     }
-    Ok(all)
+    app.with_db_view(move |db| {
+        let whole = |((account, currency), history)| {
+            add_customer_data(db, &account, currency, history).map(|it| (account, (currency, it)))
+        };
+        all.into_iter().map(whole).collect()
+    })
+    .await
 }

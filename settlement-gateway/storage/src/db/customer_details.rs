@@ -54,8 +54,17 @@ fn accounts_of_person(db: &dyn Database, of: &Person) -> Result<Vec<CustomerId>,
 
 /// Finds the login of an account's owner, which may be linked to any of the owner's accounts.
 pub fn login(db: &dyn Database, account: &CustomerId) -> Result<Option<Holder>, StoreError> {
-    let all = [*account].into_iter().chain(accounts(db, account)?);
-    all.filter_map(|it| if_migrated(holders::holder_of(db, &it)).transpose()).next().transpose()
+    login_among(db, account, &accounts(db, account)?)
+}
+
+/// Like [`login`], given the owner's [`accounts`].
+pub fn login_among(
+    db: &dyn Database,
+    account: &CustomerId,
+    own: &[CustomerId],
+) -> Result<Option<Holder>, StoreError> {
+    let all = [account].into_iter().chain(own.iter().filter(|it| *it != account));
+    all.filter_map(|it| if_migrated(holders::holder_of(db, it)).transpose()).next().transpose()
 }
 
 /// Returns the details of an account's owner. The login's phone number, if any, overrides the one

@@ -34,7 +34,7 @@ pub struct Sqlite {
     path: PathBuf,
     connection: Arc<Mutex<Connection>>,
     mirror: Option<Arc<Mirror>>,
-    damaged: DamagedRows,
+    damaged: Arc<DamagedRows>,
 }
 
 // Compile-time check that `Sqlite` stays unwind-safe, because auto traits are part of the public
@@ -58,12 +58,7 @@ impl Sqlite {
         });
         let connection = opened.map_err(|error| store_error(path, &error))?;
         let connection = Arc::new(Mutex::new(connection));
-        let db = Self {
-            path: path.to_owned(),
-            connection,
-            mirror: None,
-            damaged: DamagedRows::default(),
-        };
+        let db = Self { path: path.to_owned(), connection, mirror: None, damaged: Arc::default() };
         db.migrate()?;
         Ok(db)
     }
@@ -101,21 +96,19 @@ impl Sqlite {
         Ok(())
     }
 
-    fn scan_on(
-        &self,
-        connection: &mut Connection,
-        queries: &[&'static str],
-        visit: &mut VisitPage<'_>,
-    ) -> Result<(), StoreError> {
-        let snapshot = self.map_error(connection.transaction())?;
-        for (at, query) in queries.iter().enumerate() {
-            let mut statement = self.map_error(snapshot.prepare(query))?;
-            let mut rows = self.map_error(statement.query_map((), columns))?.peekable();
-            while rows.peek().is_some() {
-                visit(at, self.map_error(rows.by_ref().take(PAGE_ROWS).collect())?)?;
-            }
+    /// Begins a read transaction on a connection of its own, which blocks no request. Returns `None`
+    /// if the file was deleted or moved, so that only the open connection can still read it.
+    fn reader(&self) -> Result<Option<Self>, StoreError> {
+        if !self.path.exists() {
+            return Ok(None);
         }
-        Ok(())
+        let opened = Connection::open(&self.path).and_then(|connection| {
+            configure_reads(&connection)?;
+            connection.execute_batch("PRAGMA query_only = ON; BEGIN").map(|()| connection)
+        });
+        let connection = Arc::new(Mutex::new(self.map_error(opened)?));
+        let (path, damaged) = (self.path.clone(), Arc::clone(&self.damaged));
+        Ok(Some(Self { path, connection, mirror: None, damaged }))
     }
 
     fn connection(&self) -> MutexGuard<'_, Connection> {
@@ -136,13 +129,17 @@ pub(crate) fn create_private(path: &Path) -> std::io::Result<()> {
     OpenOptions::new().create(true).append(true).mode(0o600).open(path).map(drop)
 }
 
-/// Configures SQLite so that commits survive a power failure and deleted data is overwritten.
-pub(crate) fn configure(connection: &Connection) -> Result<(), Error> {
+fn configure_reads(connection: &Connection) -> Result<(), Error> {
     connection.set_prepared_statement_cache_capacity(CACHED_STATEMENTS_MAX);
     // Otherwise SQLite compiles a query again whenever its `LIMIT` parameter is bound.
     connection.set_db_config(rusqlite::config::DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
     connection.busy_timeout(BUSY_TIMEOUT)?;
-    connection.pragma_update(None, "cache_size", -CACHE_KIB)?;
+    connection.pragma_update(None, "cache_size", -CACHE_KIB)
+}
+
+/// Configures SQLite so that commits survive a power failure and deleted data is overwritten.
+pub(crate) fn configure(connection: &Connection) -> Result<(), Error> {
+    configure_reads(connection)?;
     connection.pragma_update(None, "journal_mode", "WAL")?;
     connection.pragma_update(None, "wal_autocheckpoint", LOG_PAGES_MAX)?;
     connection.pragma_update(None, "synchronous", "FULL")?;
@@ -230,15 +227,16 @@ impl Rows for Sqlite {
     }
 
     fn scan(&self, queries: &[&'static str], visit: &mut VisitPage<'_>) -> Result<(), StoreError> {
-        if !self.path.exists() {
-            // The database file was deleted or moved, so only the open connection can still read
-            // it.
-            return self.scan_on(&mut self.connection(), queries, visit);
+        let reader = self.reader()?;
+        let connection = reader.as_ref().unwrap_or(self).connection();
+        for (at, query) in queries.iter().enumerate() {
+            let mut statement = self.map_error(connection.prepare(query))?;
+            let mut rows = self.map_error(statement.query_map((), columns))?.peekable();
+            while rows.peek().is_some() {
+                visit(at, self.map_error(rows.by_ref().take(PAGE_ROWS).collect())?)?;
+            }
         }
-        // Use a separate connection so that a long scan does not block requests.
-        let mut reader = self.map_error(Connection::open(&self.path))?;
-        self.map_error(reader.busy_timeout(BUSY_TIMEOUT))?;
-        self.scan_on(&mut reader, queries, visit)
+        Ok(())
     }
 }
 
@@ -246,6 +244,10 @@ impl Database for Sqlite {
     fn purge_deleted(&self) -> Result<bool, StoreError> {
         let is_purged = self.map_error(truncate_log(&self.connection()))?;
         Ok(self.mirror.as_deref().map_or(Ok(true), Mirror::truncate_log)? && is_purged)
+    }
+
+    fn read_view(&self) -> Result<Option<Box<dyn Database>>, StoreError> {
+        Ok(self.reader()?.map(|it| Box::new(it) as _))
     }
 
     fn outbox(&self) -> Option<Outbox> {
@@ -273,6 +275,21 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let [from, to] = ["from", "to"].map(|it| Sqlite::open(&dir.path().join(it)).unwrap());
         copies_one_snapshot_in_pages(&from, &to);
+    }
+
+    #[test]
+    fn read_view_neither_sees_nor_blocks_later_writes() {
+        let dir = tempfile::tempdir().unwrap();
+        let (db, notes) = (Sqlite::open(&dir.path().join("db")).unwrap(), Collection::of("note"));
+        notes.add(&db, b"a", None, 1).unwrap();
+        let snapshot = db.read_view().unwrap().unwrap();
+        assert_eq!(notes.all(&*snapshot).unwrap(), [1]);
+        notes.add(&db, b"b", None, 2).unwrap();
+        assert_eq!(
+            (notes.all(&*snapshot).unwrap(), notes.all(&db).unwrap()),
+            (vec![1], vec![1, 2])
+        );
+        notes.add(&*snapshot, b"c", None, 3).unwrap_err();
     }
 
     #[test]

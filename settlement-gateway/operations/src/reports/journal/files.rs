@@ -96,7 +96,7 @@ pub(crate) async fn table(
 ) -> Result<Table, Problem> {
     let (kind, zone) = (filter.kind, app.state.config.zone.clone());
     let found = rows(app, (days, filter), move |row| is_whole || row.is_visible(kind)).await?;
-    let rows = app.with_db(move |register| {
+    let rows = app.with_db_view(move |register| {
         let mut renderer = LineRenderer { db: register, names: BTreeMap::new() };
         let cells = |row: Row| {
             let line = renderer.line(&row)?;
@@ -212,7 +212,7 @@ pub(super) async fn postings(
     if currencies.len() > 1 && !columns.contains(&Column::Currency) {
         columns.push(Column::Currency);
     }
-    let written = app.with_db(move |register| {
+    let written = app.with_db_view(move |register| {
         let (mut renderer, details_index) =
             (LineRenderer { db: register, names: BTreeMap::new() }, DetailsIndex::read(register)?);
         let mut rows = Vec::new();
