@@ -155,7 +155,7 @@ impl Work<'_> {
             && state.authors.get(&device).is_some_and(|shop| {
                 shop.currency == payer.currency && shop.customer != payer.customer
             });
-        let knew = payer.freeze.is_some_and(|freeze| statement.freezes_epoch >= freeze.epoch);
+        let knew = self.proves_freeze_known(&header.author.key, statement.freezes_epoch);
         match is_purchase {
             false => Err(ClaimError::NotCovered),
             true if knew || statement.verdict != PayeeVerdict::Accepted => Err(ClaimError::Waived),

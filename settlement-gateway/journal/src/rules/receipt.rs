@@ -143,10 +143,9 @@ impl Work<'_> {
 
     fn has_room_for(&self, statement: &Statement) -> bool {
         let Some(entry) = self.entry(&statement.entry) else { return false };
-        let author = self.state().authors.get(&entry.header.header.author.key);
-        let freeze = author.and_then(|author| author.freeze);
+        let payer = &entry.header.header.author.key;
         let refuses = statement.verdict != PayeeVerdict::Accepted;
-        let knew = freeze.is_some_and(|freeze| statement.freezes_epoch >= freeze.epoch);
+        let knew = self.proves_freeze_known(payer, statement.freezes_epoch);
         entry.receipts.len() < RECEIPTS_PER_ENTRY_MAX
             || refuses && !entry.refused
             || knew && !self.payee_knew(&statement.entry)

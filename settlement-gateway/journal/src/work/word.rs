@@ -1,7 +1,7 @@
 //! Checks for blocked keys, and for payments that their payees refused or forfeited.
 
 use crate::work::Work;
-use hundi_ledger::id::{AuthorId, Hash};
+use hundi_ledger::id::{AuthorId, Hash, PublicKey};
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::freeze::FreezeReason;
 
@@ -18,12 +18,20 @@ impl Work<'_> {
 
     /// Whether the payee's receipt shows that it knew the payer was frozen.
     pub(crate) fn payee_knew(&self, id: &Hash) -> bool {
-        let state = self.state();
         let Some(entry) = self.entry(id) else { return false };
-        let author = state.authors.get(&entry.header.header.author.key);
-        let freeze = author.and_then(|author| author.freeze);
-        // Epoch 0 means that the payee has no freeze list. Freezes start at epoch 1.
-        freeze.zip(entry.freezes_epoch).is_some_and(|(freeze, held)| held >= freeze.epoch)
+        let payer = &entry.header.header.author.key;
+        entry.freezes_epoch.is_some_and(|held| self.proves_freeze_known(payer, held))
+    }
+
+    /// Whether a payee that holds all freezes up to `epoch` must hold that of `payer`. Epoch 0 means
+    /// no list, and freezes start at epoch 1.
+    ///
+    /// Once the bank has signed records that its journal lacks, that proves nothing: the payee's
+    /// bulletin may be one of them, and cover other freezes under the same epoch.
+    pub(crate) fn proves_freeze_known(&self, payer: &PublicKey, epoch: u32) -> bool {
+        let state = self.state();
+        let freeze = state.authors.get(payer).and_then(|author| author.freeze);
+        state.acknowledged.is_empty() && freeze.is_some_and(|freeze| epoch >= freeze.epoch)
     }
 
     /// The rejection that applies if the payee waived the payment: by refusing it, or by accepting

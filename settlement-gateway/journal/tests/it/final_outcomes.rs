@@ -7,6 +7,7 @@ use hundi_journal::debt::Decision;
 use hundi_journal::event::Event;
 use hundi_journal::input::{Input, OperationKind};
 use hundi_ledger::record::checkpoint::Outcome;
+use hundi_ledger::record::freeze::FreezeReason;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::receipt::PayeeVerdict::{Accepted, RefusedDeclined};
 
@@ -28,6 +29,25 @@ fn resume(backup: &[Event], lost: &World) -> World {
     world.handle(Input::Submit { items: signed_by(lost) }).unwrap();
     world.handle(Input::Resume).unwrap();
     world
+}
+
+/// The books were rolled back unnoticed, and gave a freeze the epoch of a lost bulletin.
+#[test]
+fn payee_with_a_lost_bulletin_did_not_know_of_a_later_freeze() {
+    let mut lost = World::new();
+    let (payer, mut log) = lost.payer(1, 1_000);
+    let payee = lost.enrol(customer(2), 2);
+    let mut world = World::of(&lost.events, lost.now);
+    lost.handle(Input::Bulletin).unwrap();
+    world.handle(Input::Freeze { author: payer.key(), reason: FreezeReason::Lost }).unwrap();
+    let epoch = world.bank.authors()[&payer.key()].freeze.unwrap().epoch;
+    assert!(lost.records.iter().any(|it| matches!(it, Item::Bulletin(it) if it.epoch == epoch)));
+    world.handle(Input::Submit { items: signed_by(&lost) }).unwrap();
+    world.handle(Input::Resume).unwrap();
+
+    let sale = log.pay(&payer, &payee, 20);
+    world.submit(&[&sale.item, &receipt(&payee, &sale, Accepted, epoch)]);
+    assert_eq!((world.outcome(&sale), world.held(2)), (Some(Outcome::Settled), 20));
 }
 
 /// Asserts that rejected entries stay so, if they are submitted or found only after a rebuild.
