@@ -4,7 +4,7 @@
 use crate::client::Api;
 use crate::command_line::{self, connect, spawn_with};
 use crate::desk::{deed, member};
-use crate::gateway::{Running, audited, balance, init, open, until};
+use crate::gateway::{Running, audited, balance, init, keep_in_directory, open, until};
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::entry::Class;
@@ -12,7 +12,7 @@ use hundi_ledger::record::item::{Item, Subject};
 use hundi_ledger::replica::Shelf;
 use hundi_ledger::seal::SealingSecret;
 use hundi_ledger::sign::SecretKey;
-use hundi_node::daemon::{Config, Daemon};
+use hundi_node::daemon::{Config, Daemon, Listener, StoreFailed};
 use hundi_node::engine;
 use hundi_node::engine::ask;
 use hundi_node::engine::output::Published;
@@ -23,6 +23,7 @@ use hundi_transports::container;
 use serde_json::json;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
+use tokio::task::JoinHandle;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn relayed_payment_settles_and_outcome_reaches_relay() {
@@ -36,23 +37,7 @@ async fn relayed_payment_settles_and_outcome_reaches_relay() {
             (payer, payee, account)
         })
         .await;
-    let status = gateway
-        .with(|api| until(api, "/v1/status", |it| it["listen"].as_array().unwrap().len() == 1))
-        .await;
-    let address: SocketAddr = status["listen"][0].as_str().unwrap().parse().unwrap();
-    let (carrier, _listener, task) = Daemon::start(Config {
-        network: home.network().unwrap(),
-        store: dir.path().join("carrier"),
-        keys: None,
-        listen: vec!["127.0.0.1:0".parse().unwrap()],
-        mdns: false,
-        bluetooth: None,
-        reach: Some([address].into()),
-        engine: engine::Config { sync_interval_ms: 200, ..engine::Config::default() },
-        free_bytes_min: 0,
-    })
-    .await
-    .unwrap();
+    let (carrier, _listener, task) = start_relay(&gateway, &home).await;
 
     // The gateway sends no customer's records to an unknown peer, so the relay gets the grants from
     // the payer.
@@ -85,6 +70,59 @@ async fn relayed_payment_settles_and_outcome_reaches_relay() {
     carrier.stop().await;
     task.await.unwrap().unwrap();
     gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn payment_that_reaches_a_stopped_bank_settles_when_it_resumes() {
+    keep_in_directory();
+    let dir = tempfile::tempdir().unwrap();
+    let home = init(&dir.path().join("bank"));
+    let gateway = Running::start(&home).await;
+    let [(mut payer, _), (payee, account)] =
+        gateway.with(|api| [51, 52].map(|seed| open(api, "Asha", seed, 1_000, 900))).await;
+    let mut items = records_about(&gateway, &home, payer.author).await;
+    items.push(payer.pay(&payee, 30).item);
+    gateway.stop().await;
+    command_line::json(home.dir(), &["restored"]);
+
+    let gateway = Running::start(&home).await;
+    let (relay, _listener, _task) = start_relay(&gateway, &home).await;
+    wait(&relay, |engine, _| engine.peers().iter().any(|it| it.in_sync == Some(true))).await;
+    let submissions = |api: &Api| {
+        let metrics = String::from_utf8(api.download("/metrics")).unwrap();
+        metrics.lines().find(|it| it.contains("mesh_submission_seconds_count")).unwrap().to_owned()
+    };
+    let before = gateway.with(submissions).await;
+    relay.command(ask::Publish { items }).await.unwrap();
+    let resumed = gateway.with(move |api| {
+        hundi_kit::wait::until("the payment is deferred", || submissions(api) != before);
+        api.ok("/v1/resume", &json!({}));
+        until(api, "/v1/status", |status| status["settled"] == 1);
+        assert_eq!(balance(api, &account), 100 + 30);
+    });
+    resumed.await;
+    gateway.stop().await;
+}
+
+/// Starts a device without keys that connects to the gateway.
+async fn start_relay(
+    gateway: &Running,
+    home: &Home,
+) -> (Daemon, Listener, JoinHandle<Result<(), StoreFailed>>) {
+    let status = gateway.with(|api| until(api, "/v1/status", |it| it["listen"] != json!([]))).await;
+    let address: SocketAddr = status["listen"][0].as_str().unwrap().parse().unwrap();
+    let started = Daemon::start(Config {
+        network: home.network().unwrap(),
+        store: home.dir().with_file_name("relay"),
+        keys: None,
+        listen: vec!["127.0.0.1:0".parse().unwrap()],
+        mdns: false,
+        bluetooth: None,
+        reach: Some([address].into()),
+        engine: engine::Config { sync_interval_ms: 200, ..engine::Config::default() },
+        free_bytes_min: 0,
+    });
+    started.await.unwrap()
 }
 
 /// Returns the bank's signed records about one device.

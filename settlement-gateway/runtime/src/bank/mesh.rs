@@ -37,6 +37,9 @@ const RESCAN_PAGE_ITEMS: usize = 1_024;
 /// The least time between two batches, so that a busy bank signs and commits many payments at once.
 const BATCH_INTERVAL: Duration = Duration::from_millis(5);
 
+/// How often a stopped bank is checked for having resumed, which another gateway may have done.
+const RESUME_POLL: Duration = Duration::from_secs(1);
+
 /// Task that submits offline payments and other signed messages from the peer-to-peer network to
 /// the thread that owns the books.
 #[derive(Debug)]
@@ -104,15 +107,19 @@ impl Intake {
     }
 
     /// Submits signed messages for settlement as the gateway's peer-to-peer node receives them.
-    /// Also resubmits the unprocessed ones periodically, and whenever arrival events were missed.
+    /// Also resubmits the unprocessed ones periodically, whenever arrival events were missed, and
+    /// when a stopped bank resumes.
     async fn listen(self, mut listener: Listener) {
         let mut rescan_at = Instant::now() + self.rescan;
         let mut retries = Retries::new(self.rescan);
         let (mut uploading, mut batch_at) = (Uploading::new(), Instant::now());
         // The start has just submitted the backlog.
         self.monitor.jobs.record("intake", None);
+        let mut is_stopped = self.monitor.is_stopped();
         loop {
-            let has_missed = take_missed_flag(&listener.missed);
+            let has_resumed =
+                mem::replace(&mut is_stopped, self.monitor.is_stopped()) && !is_stopped;
+            let has_missed = take_missed_flag(&listener.missed) || has_resumed;
             if has_missed || self.comparisons_due.any() || rescan_at <= Instant::now() {
                 rescan_at = Instant::now() + self.rescan;
                 if !should_continue(self.submit_backlog().await, &listener) {
@@ -120,6 +127,8 @@ impl Intake {
                 }
             }
             let wake_at = retries.next_due().map_or(rescan_at, |due| due.min(rescan_at));
+            let wake_at =
+                if is_stopped { wake_at.min(Instant::now() + RESUME_POLL) } else { wake_at };
             let submitted = tokio::select! {
                 daemon_event = listener.events.recv() => {
                     let Some(daemon_event) = daemon_event else { return };

@@ -284,6 +284,10 @@ impl Monitor {
         since.is_some_and(|since| since.elapsed() >= COMMIT_STUCK)
     }
 
+    pub(crate) fn is_stopped(&self) -> bool {
+        self.lock_state().stopped
+    }
+
     pub fn snapshot(&self) -> HealthSnapshot {
         let refused = self.unwritable_stores();
         let state = self.lock_state();
