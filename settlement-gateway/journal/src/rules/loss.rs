@@ -141,8 +141,10 @@ impl Work<'_> {
         let Some(grant) = author.grants.get(&entry.header.header.serial) else { return };
         let (amount, currency) = (entry.header.header.amount, author.currency);
         let party = state.party(&payee);
-        // An unenrolled key that claims to be of this bank cannot be an honest payee.
-        let unknown = matches!(party, Party::Author(it) if it.bank == state.bank);
+        // An unenrolled key that claims to be of this bank cannot be an honest payee, unless a
+        // restore has lost its enrolment.
+        let unknown = matches!(party, Party::Author(it) if it.bank == state.bank)
+            && !state.lost.contains(&payee.key);
         let excluded = self.waiver(&id).is_some()
             || unknown
             || self.bank.accepted_both(key, &id)
