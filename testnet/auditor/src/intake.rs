@@ -363,7 +363,10 @@ impl<'a> Replay<'a, '_, '_> {
             return Expectation::Unpaid("its body says nothing");
         };
         if let Some(reason) = self.intake.receipts.waiver_reason(&decision.entry.id, payee) {
-            return Expectation::Unpaid(reason);
+            // A restored bank may have used an epoch twice, and then goes by refusals alone.
+            let mut verdicts = self.intake.receipts.of(&decision.entry.id, payee);
+            let is_sure = self.bank.restores.is_empty() || verdicts.any(|it| it.verdict != 0);
+            return if is_sure { Expectation::Unpaid(reason) } else { Expectation::Unspecified };
         }
         if header.kind == REFUND {
             return self

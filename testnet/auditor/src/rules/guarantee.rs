@@ -6,6 +6,7 @@
 //! cover what holds in any order: who may be paid, when and how much, and that no payment that the
 //! funds still cover is skipped.
 
+use super::exactly_once::SETTLED;
 use super::late::is_denied;
 use super::solvency::{authors_of, guarantee_paid};
 use super::violation;
@@ -72,6 +73,9 @@ fn disallowed_reason(
         let mut draws = bank.facts.draws.iter().filter(|draw| draw.author == grant.author);
         draws.any(|draw| draw.clock_s >= grant.claim_until && draw.step <= paid.step)
     };
+    // A replaced journal has already given this payment its turn.
+    let mut lost = bank.facts.lost_answers();
+    let is_repeat = lost.any(|it| it.entry == decision.entry.id && it.outcome == Some(SETTLED));
     let mut kept = bank.intake.locked_grants(grant.author);
     if !bank.intake.contradicted.contains_key(&grant.author) {
         Some("without a contradiction")
@@ -79,7 +83,7 @@ fn disallowed_reason(
         Some("before the end of claims")
     } else if grant.flags == 1 {
         Some("under a bearer grant")
-    } else if paid.guarantee > 0 && !drawn() {
+    } else if paid.guarantee > 0 && !drawn() && !is_repeat {
         Some("and no randomness drawn for the order after the end of claims")
     } else if paid.guarantee > 0 && are_related(bank.facts, grant.author, payee) {
         Some("to a payee that belongs to the payer")

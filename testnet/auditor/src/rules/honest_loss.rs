@@ -2,7 +2,7 @@
 //! accepts from an honest payer. See the specification's "Grant" and "Checkpoint" sections.
 
 use super::exactly_once::CONTESTED;
-use super::late::is_denied;
+use super::late::{DENIED, is_denied};
 use super::violation;
 use crate::decoded::DecodedFacts;
 use crate::intake::{Decision, Expectation};
@@ -44,9 +44,12 @@ pub(super) fn is_replayed_debt(bank: &Bank<'_>, decision: &Decision<'_>) -> bool
     let id = decision.entry.id;
     let mut open = bank.facts.debts.last().into_iter().flat_map(|list| &list.open);
     let is_late = |clock_s: u32| decision.grant.is_some_and(|it| clock_s >= it.claim_until);
-    let mut lost = bank.facts.lost_answers().filter(|it| it.entry == id);
-    lost.any(|it| it.outcome == Some(CONTESTED) && is_late(it.clock_s))
-        && (open.any(|debt| debt.entry == id) || is_denied(bank, decision))
+    let was = |outcome| {
+        let mut lost = bank.facts.lost_answers().filter(|it| it.entry == id);
+        lost.any(|it| it.outcome == Some(outcome) && is_late(it.clock_s))
+    };
+    was(CONTESTED)
+        && (open.any(|debt| debt.entry == id) || was(DENIED) || is_denied(bank, decision))
 }
 
 /// Returns the payments that an honest payee accepted from an honest payer.

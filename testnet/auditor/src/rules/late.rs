@@ -12,7 +12,7 @@ use crate::intake::{Decision, Expectation};
 use crate::run::{Bank, Broken, Invariant};
 
 /// Outcome code of a late payment that staff have denied.
-const DENIED: u8 = 17;
+pub(super) const DENIED: u8 = 17;
 
 /// Checks who pays a late payment and who receives it, and that every list of debts is complete.
 pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {

@@ -25,6 +25,7 @@ use hundi_ledger::record::Signed;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::entry::SignedHeader;
 use hundi_ledger::record::freeze::FreezeReason;
+use hundi_ledger::record::item::Item;
 use hundi_ledger::record::proof::Proof;
 use hundi_ledger::record::receipt::Receipt;
 use std::collections::{BTreeMap, BTreeSet};
@@ -199,6 +200,13 @@ impl Recorder {
             {
                 let author = author(AuthorId { bank: BankNumber(at.facts.number), key: *key });
                 at.facts.silenced.push(Stop { author, step });
+            }
+            Change::FaultFound { item, .. } | Change::TakenOver { item } => {
+                if let Ok(Item::Freeze(lost)) = Item::decode(network, item)
+                    && lost.reason != FreezeReason::Contradiction
+                {
+                    at.facts.silenced.push(Stop { author: author(lost.author), step });
+                }
             }
             Change::Noted { fact } => {
                 let payout = Payout::of(&event.change).filter(|it| at.paid_out.insert(it.entry));

@@ -97,6 +97,18 @@ fn refund_of_a_lost_sale_may_wait() {
     assert!(passing_run(1_400_019, parts).rebuilt > 0);
 }
 
+/// Regressions. The auditor overlooked a recovered freeze, wanted a new draw for a lost payout, and
+/// overlooked a lost denial. The bank returned an honest sale under a reused epoch, and refused the
+/// guarantee to a payee whose enrolment it had lost.
+#[test]
+#[ignore = "long: five simulated absences"]
+fn recovered_freezes_and_decisions_stand() {
+    for seed in [1_700_049, 1_700_233, 1_700_945, 1_700_456, 1_701_777] {
+        let run = run(seed, &Scenario::of(seed, &Fixed::default()).unwrap(), None).unwrap();
+        assert_eq!((run.violation, run.counters.restored > 0), (None, true), "seed {seed}");
+    }
+}
+
 /// Regression: the auditor took a late payment for a timely one, because a rebuild backdated it.
 #[test]
 #[ignore = "long: a simulated absence"]
