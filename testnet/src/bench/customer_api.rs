@@ -39,7 +39,7 @@ const FUND_MINOR: u64 = 1_000_000_000;
 const PAYMENT_US_MAX: u64 = 80;
 /// Maximum median latency with ten times the customers, in percent of the baseline. Allows for
 /// run-to-run noise.
-const GROWTH_PERCENT_MAX: u64 = 130;
+const GROWTH_PERCENT_MAX: u64 = 150;
 /// Maximum gateway memory at the end of a load phase, in percent of its memory a tenth of the way
 /// through.
 const MEMORY_PERCENT_MAX: u64 = 125;

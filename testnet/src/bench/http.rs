@@ -4,6 +4,7 @@
 
 use super::crowd::with_followers;
 use super::customer_api::{Login, PhaseStats, add_customers, hundredths, init, pay, start};
+use super::mesh::cpu_time;
 use crate::town::expect::Expectations;
 use crate::town::paths::Binaries;
 use crate::town::process::{Process, run_json};
@@ -20,6 +21,13 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
+
+/// Limits apply from this many rounds on. Fewer are mostly noise.
+const ROUNDS_MIN: u8 = 5;
+/// The rate with a mirror or with subscribers, in percent of the rate alone.
+const RATE_PERCENT_MIN: u64 = 70;
+/// The CPU time per payment with an off-site copy, in percent of that with only a mirror.
+const OFFSITE_CPU_PERCENT_MAX: u64 = 110;
 
 /// Options for the HTTP comparison benchmark.
 #[derive(Clone, Debug, Args)]
@@ -140,6 +148,13 @@ pub fn run(args: &HttpArgs) -> Result<Report> {
         let mut values: Vec<u64> = rounds.iter().map(of).collect();
         *values.select_nth_unstable(rounds.len() / 2).1
     };
+    // All of a gateway's time counts, so this includes the uploads between the rounds.
+    let cpu_ns = |bank: &Bank, payments: u64| {
+        anyhow::Ok(u64::try_from(cpu_time(bank.gateway.pid())?.as_nanos())? / payments)
+    };
+    let offsite_cpu = cpu_ns(&shipping, shipped)? * 100 / cpu_ns(&mirrored, restored)?.max(1);
+    let followed = median(|it| it[2] * 100 / it[1].max(1));
+    let with_mirror = median(|it| it[3] * 100 / it[1].max(1));
     drop((baseline, current, watched));
     let (restore_time, is_exact) = mirrored.restore(&own, &[])?;
     fs::rename(&second, disk.path().join("lost"))?;
@@ -149,6 +164,11 @@ pub fn run(args: &HttpArgs) -> Result<Report> {
     expectations.equal("restored_books_are_equal", &true, &is_exact);
     expectations.equal("offsite_books_are_equal", &true, &is_copy_exact);
     expectations.equal("events_received", &due, &received);
+    if args.rounds >= ROUNDS_MIN {
+        expectations.at_least("followed_percent", followed, RATE_PERCENT_MIN);
+        expectations.at_least("mirrored_percent", with_mirror, RATE_PERCENT_MIN);
+        expectations.at_most("offsite_cpu_percent", offsite_cpu, OFFSITE_CPU_PERCENT_MAX);
+    }
     let facts = json!({
         "baseline_per_s": median(|it| it[0]),
         "per_s": median(|it| it[1]),
@@ -156,8 +176,9 @@ pub fn run(args: &HttpArgs) -> Result<Report> {
         "mirrored_per_s": median(|it| it[3]),
         "offsite_per_s": median(|it| it[4]),
         "baseline_ratio": hundredths(median(|it| it[1] * 100 / it[0].max(1))),
-        "followed_ratio": hundredths(median(|it| it[2] * 100 / it[1].max(1))),
-        "mirrored_ratio": hundredths(median(|it| it[3] * 100 / it[1].max(1))),
+        "followed_ratio": hundredths(followed),
+        "mirrored_ratio": hundredths(with_mirror),
+        "offsite_to_mirrored_cpu_ratio": hundredths(offsite_cpu),
         "offsite_to_mirrored_ratio": hundredths(median(|it| it[4] * 100 / it[3].max(1))),
         "offsite_payments": shipped,
         "offsite_restore_ms": offsite_time.as_millis(),

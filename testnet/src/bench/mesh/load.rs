@@ -20,12 +20,12 @@ use hundi_ledger::sign::{SecretKey, verify};
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 
-/// The recorded cost in `docs/benchmarks/mesh.md`, and a quarter for noise.
-const SIGNATURE_CHECKS_MAX: u64 = 40;
+/// The recorded cost in `docs/benchmarks/mesh.md`, and half for noise.
+const SIGNATURE_CHECKS_MAX: u64 = 33;
 /// The most that a payment in the second half of a run may cost, in percent of one in the first.
 const GROWTH_PERCENT_MAX: u64 = 125;
 /// The recorded payments per CPU second, in percent of the peer's, less a quarter for noise.
-const PEER_PERCENT_MIN: u64 = 97;
+const PEER_PERCENT_MIN: u64 = 108;
 /// How long the peer runs before each half. The connected phones stay silent meanwhile.
 const PEER_TURN: Duration = Duration::from_secs(5);
 
