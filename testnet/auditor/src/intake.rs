@@ -16,7 +16,7 @@ use crate::contradiction::contradict;
 use crate::decoded::DecodedFacts;
 use crate::decrypt::Decryptor;
 use crate::facts::{Answer, Arrival, BankFacts};
-use crate::records::{Author, CLOSE, Entry, Grant, PAYMENT, REFUND, Record, SignedHeader};
+use crate::records::{Author, CLOSE, Entry, Grant, Header, PAYMENT, REFUND, Record, SignedHeader};
 use crate::sealing::{Closed, Plaintext};
 pub(crate) use receipts::{Receipts, ReceivedVerdict};
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,7 +26,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) enum Expectation {
     /// The entry must be paid in full from the payer's reserved funds.
     Paid,
-    /// The entry came after its claim deadline, and is its payer's debt.
+    /// The entry came after its claim deadline or contradicts a lost one, and is its payer's debt.
     Owed,
     /// The entry must never be paid, for the given reason.
     Unpaid(&'static str),
@@ -401,7 +401,7 @@ impl<'a> Replay<'a, '_, '_> {
     /// Returns whether the grant is fully funded and has no payee or category restrictions, and the
     /// entry is within its terms. Otherwise the specification does not say whether the bank must
     /// pay.
-    fn within_terms(&self, grant: &Grant, header: &crate::records::Header) -> bool {
+    fn within_terms(&self, grant: &Grant, header: &Header) -> bool {
         let funded = self.books.grants.get(&(grant.author, grant.serial));
         header.spent_total <= grant.limit
             && header.amount <= grant.cap
@@ -414,7 +414,13 @@ impl<'a> Replay<'a, '_, '_> {
     /// undisputed spending, then whatever the payer's remaining reserved funds cover.
     fn out_of_reserve(&self, decision: &Decision<'_>, grant: &Grant) -> Expectation {
         let (header, key) = (&decision.entry.header, (grant.author, grant.serial));
-        let Some(case) = self.intake.cases.get(&key) else { return Expectation::Paid };
+        let Some(case) = self.intake.cases.get(&key) else {
+            // The bank has no proof of a double spend until the lost entry is back.
+            let overlaps =
+                |it: &Header| it.start() < header.spent_total && header.start() < it.spent_total;
+            let is_taken = self.lost_headers(grant).any(|it| it != header && overlaps(it));
+            return if is_taken { Expectation::Owed } else { Expectation::Paid };
+        };
         if header.spent_total <= case.lowest {
             return Expectation::Paid;
         }
@@ -454,12 +460,15 @@ impl<'a> Replay<'a, '_, '_> {
     /// Returns what a replaced journal had settled under a grant for entries that are not back yet.
     /// A restored bank keeps that amount for them, if it knows of it.
     fn kept_for_lost_entries(&self, grant: &Grant) -> i128 {
+        self.lost_headers(grant).map(|it| i128::from(it.amount)).sum()
+    }
+
+    fn lost_headers(&self, grant: &Grant) -> impl Iterator<Item = &Header> {
         let settled = self.bank.lost_answers().filter(|it| it.outcome == Some(0));
         let lost = BTreeSet::from_iter(settled.map(|it| it.entry));
-        let absent = lost.iter().filter(|id| !self.intake.decisions.contains_key(*id));
-        let headers = absent.filter_map(|id| Some(&self.known.entry(id)?.header));
-        let own = headers.filter(|it| (it.author, it.serial) == (grant.author, grant.serial));
-        own.map(|it| i128::from(it.amount)).sum()
+        let absent = lost.into_iter().filter(|id| !self.intake.decisions.contains_key(id));
+        let headers = absent.filter_map(|id| Some(&self.known.entry(&id)?.header));
+        headers.filter(|it| (it.author, it.serial) == (grant.author, grant.serial))
     }
 }
 

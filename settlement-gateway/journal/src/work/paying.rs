@@ -13,7 +13,7 @@ use hundi_ledger::record::entry::Header;
 
 impl Work<'_> {
     /// Pays an entry from its grant's reserve. If the reserve does not cover it, marks it as
-    /// contested, charges the payer's account after the claim deadline, or rejects it.
+    /// contested, charges the payer's account after the claim deadline or a restore, or rejects it.
     pub(crate) fn pay_from_reserve(&mut self, id: Hash, header: &Header, opened: EntryContent) {
         if self.is_covered(&id, header, &opened.payee()) {
             self.settle(id, header, opened);
@@ -25,7 +25,7 @@ impl Work<'_> {
                 Some(debt) => self.owe(debt),
                 None => self.contest(id),
             }
-        } else if (self.is_late(header) || self.may_be_released(header))
+        } else if (self.is_late(header) || self.is_short_by_restore(header))
             && self.may_be_owed(header)
             && !self.was_paid_out(&id, header)
         {
@@ -54,10 +54,12 @@ impl Work<'_> {
         self.state().books.check(&transaction).is_ok().then_some((transaction, sum))
     }
 
-    /// Whether books that have lost records may have closed the grant without counting this entry.
-    fn may_be_released(&self, header: &Header) -> bool {
+    /// Whether books that have lost records may have closed the grant without counting this entry, or
+    /// earmark its reserve for a lost entry that this one contradicts.
+    fn is_short_by_restore(&self, header: &Header) -> bool {
         let grant = self.state().grant(&header.author.key, header.serial);
-        !self.state().acknowledged.is_empty() && grant.is_some_and(|it| it.closed)
+        !self.state().acknowledged.is_empty()
+            && grant.is_some_and(|it| it.closed || !it.missing.is_zero())
     }
 
     /// Whether a restore lost this settled entry, and staff have paid out what was earmarked for it.

@@ -94,8 +94,8 @@ fn withheld_late_payment_leaves_the_earmarked_funds_after_restore() {
     assert_eq!(restored.held([1, 2, 3]), [10, 60, 30]);
 }
 
-/// After a restore, a conflicting payment can use only funds that are not earmarked. The
-/// previously settled payment is still paid.
+/// After a restore, a conflicting payment can use only funds that are not earmarked, and is
+/// otherwise a debt. The previously settled payment is still paid.
 #[test]
 fn conflicting_payment_cannot_take_funds_settled_before_restore() {
     for (now, sum, got) in
@@ -111,6 +111,7 @@ fn conflicting_payment_cannot_take_funds_settled_before_restore() {
         assert!(restored.submit(now, &[&honest.item]).iter().all(settled));
         restored.handle(CLAIM_UNTIL + 8 * DAY, Input::Tick);
         assert_eq!(restored.held([2, 3]), [90, got], "{sum}");
+        assert_eq!(restored.bank.unpaid_entry(&kept_back.id).is_some(), got < sum, "{sum}");
     }
 }
 

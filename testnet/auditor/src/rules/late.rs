@@ -96,8 +96,9 @@ fn wrongly_charged(bank: &Bank<'_>, decision: &Decision<'_>) -> Option<&'static 
     }
     let is_cheats = bank.intake.contradicted.contains_key(&grant.author);
     // It may have come late to a replaced journal, whose time was further on.
-    let is_early =
-        paid.clock_s < grant.claim_until && bank.facts.lost_answers().all(|it| it.entry != id);
+    let is_early = paid.clock_s < grant.claim_until
+        && (decision.due != Expectation::Owed || decision.is_late())
+        && bank.facts.lost_answers().all(|it| it.entry != id);
     if is_early && !is_cheats {
         return Some("charged to an account while its reserve was due");
     }
