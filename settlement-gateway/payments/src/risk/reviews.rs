@@ -238,11 +238,16 @@ pub async fn flag(
         ..Review::new(CustomerId(id).to_string(), ReviewCause::Flag, account, app.clock.now())
     };
     let outline = ReviewOutline::new(account, &new);
-    app.with_db(move |db| {
-        risk::review(db, &new.id)?.map_or_else(|| risk::save_review(db, &new, None), |_| Ok(()))
-    })
-    .await?;
-    journal(app, account, outline).await
+    let is_new = app.with_db(move |db| match risk::review(db, &new.id)? {
+        Some(_) => Ok(false),
+        None => risk::save_review(db, &new, None).map(|()| true),
+    });
+    // Anybody can repeat the cause, which must not grow the journal.
+    if is_new.await? {
+        journal(app, account, outline).await
+    } else {
+        refresh_limits(app, account).await
+    }
 }
 
 async fn journal(app: &Service, account: CustomerId, it: ReviewOutline) -> Result<(), Problem> {
