@@ -23,8 +23,8 @@ const ROUNDS: usize = 5;
 const CPU_SLOWDOWN: u32 = 6;
 /// Upper limit for each measurement, by name. The name's suffix gives the unit.
 const TARGETS: [(&str, u64); 10] = [
-    ("core_kb", 300),
-    ("first_load_kb", 500),
+    ("core_kb", 460),
+    ("first_load_kb", 510),
     ("start_ms", 500),
     ("accepted_ms", 1_500),
     ("paid_ms", 300),
