@@ -501,8 +501,10 @@ impl Auditor {
         if to_payee + late.paid != amount || !covered {
             self.findings.push(Finding::WrongAmount(number, id));
         }
-        // Staff may charge a double spender's own account beyond its limits.
-        if late.charged == 0 || !self.contradicted.contains(&author) {
+        // Staff may charge a double spender's own account beyond its limits. After a restore, the
+        // proof comes only with the lost entry.
+        let may_exceed = self.contradicted.contains(&author) || self.told_of.contains(&author);
+        if late.charged == 0 || !may_exceed {
             grant.settled += to_payee + late.paid;
         }
         // After a double spend, the reserves of all the author's grants are pooled.

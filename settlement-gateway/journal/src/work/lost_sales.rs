@@ -26,11 +26,13 @@ impl Work<'_> {
         let new = LostSale { entry, parties, amount, paid_out: Amount::ZERO, is_claim: false };
         let Some(total) = self.state().lost_sales.get(&parties) else { return Some(new) };
         let earlier = self.bank.past.record(&self.bank.network.id(), LostSale::id(&entry));
-        let unmatched = u64::try_from(total.unmatched).unwrap_or(0).min(amount.minor());
-        let paid_out = Amount::new(unmatched).unwrap_or_default();
-        Some(
-            earlier.and_then(|it| LostSale::of(&it.change)).unwrap_or(LostSale { paid_out, ..new }),
-        )
+        let (sale, minor) = match earlier.and_then(|it| LostSale::of(&it.change)) {
+            // A rebuild may have replayed this record, but not the pay-out that it counts.
+            Some(sale) => (sale, i128::from(sale.paid_out.minor()) + total.unmatched.min(0)),
+            None => (new, total.unmatched),
+        };
+        let paid_out = Amount::new(u64::try_from(minor).unwrap_or(0).min(amount.minor()));
+        Some(LostSale { paid_out: paid_out.unwrap_or_default(), ..sale })
     }
 
     pub(crate) fn record_lost_sale(&mut self, sale: &LostSale) {

@@ -35,6 +35,13 @@ impl Work<'_> {
         })
     }
 
+    /// Whether a timely entry finds its open grant's reserve earmarked for entries that a restore
+    /// lost. The bank has no proof of the double spend until one of those is back.
+    pub(crate) fn contradicts_lost_entry(&self, header: &Header) -> bool {
+        let grant = self.state().grant(&header.author.key, header.serial);
+        !self.is_late(header) && grant.is_some_and(|it| !it.closed && !it.missing.is_zero())
+    }
+
     /// Why staff must decide a late entry, if they must.
     pub(crate) fn hold_reason(&self, entry: &EntryState) -> Option<HoldReason> {
         let (state, header, opened) = (self.state(), &entry.header.header, entry.opened?);
@@ -51,7 +58,9 @@ impl Work<'_> {
             // Reporting the phone lost afterwards must not save a cheat's money.
             _ if author.proof.is_some() => Some(HoldReason::DoubleSpend),
             _ if self.is_blocked(&header.author) => Some(HoldReason::Blocked),
-            _ if author.freeze.is_some() => Some(HoldReason::DoubleSpend),
+            _ if author.freeze.is_some() || self.contradicts_lost_entry(header) => {
+                Some(HoldReason::DoubleSpend)
+            }
             Account::Suspense(_) => Some(HoldReason::UnknownPayee),
             _ if self.bank.is_delegate(&header.author.key) => Some(HoldReason::Delegate),
             _ if self.is_overdue(header) => Some(HoldReason::Overdue),

@@ -25,7 +25,9 @@ impl Work<'_> {
                 Some(debt) => self.owe(debt),
                 None => self.contest(id),
             }
-        } else if (self.is_late(header) || self.is_short_by_restore(header))
+        } else if (self.is_late(header)
+            || self.may_be_released(header)
+            || self.contradicts_lost_entry(header))
             && self.may_be_owed(header)
             && !self.was_paid_out(&id, header)
         {
@@ -54,12 +56,10 @@ impl Work<'_> {
         self.state().books.check(&transaction).is_ok().then_some((transaction, sum))
     }
 
-    /// Whether books that have lost records may have closed the grant without counting this entry, or
-    /// earmark its reserve for a lost entry that this one contradicts.
-    fn is_short_by_restore(&self, header: &Header) -> bool {
+    /// Whether books that have lost records may have closed the grant without counting this entry.
+    fn may_be_released(&self, header: &Header) -> bool {
         let grant = self.state().grant(&header.author.key, header.serial);
-        !self.state().acknowledged.is_empty()
-            && grant.is_some_and(|it| it.closed || !it.missing.is_zero())
+        !self.state().acknowledged.is_empty() && grant.is_some_and(|it| it.closed)
     }
 
     /// Whether a restore lost this settled entry, and staff have paid out what was earmarked for it.

@@ -5,9 +5,13 @@ use crate::world::*;
 use hundi_journal::account::Account;
 use hundi_journal::audit::{Finding, audit};
 use hundi_journal::bank::{Bank, Profile};
+use hundi_journal::debt::{Decision, HoldReason};
 use hundi_journal::event::{Change, Event};
 use hundi_journal::input::{Input, Keys, Operation, OperationKind};
 use hundi_journal::output::{RetryReason, Verdict};
+use hundi_journal::rebuild::Missing;
+use hundi_journal::rebuild::accounts::Accounts;
+use hundi_journal::record::Record;
 use hundi_ledger::id::Serial;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::entry::Kind;
@@ -113,6 +117,24 @@ fn conflicting_payment_cannot_take_funds_settled_before_restore() {
         assert_eq!(restored.held([2, 3]), [90, got], "{sum}");
         assert_eq!(restored.bank.unpaid_entry(&kept_back.id).is_some(), got < sum, "{sum}");
     }
+}
+
+/// A copied key must not empty the account because the proof is among the lost entries.
+#[test]
+fn payment_that_contradicts_a_lost_one_waits_for_staff() {
+    let (mut world, payer, log, [payee, accomplice], _) = village(100);
+    world.fund(customer(1), 500);
+    let mut restored = Restored::of(&world);
+    let [honest, copied] = [&payee, &accomplice].map(|to| log.clone().pay(&payer, to, 100));
+    world.submit_one(&honest.item);
+    restored.meet(&world, &payer);
+    restored.submit(START, &[&copied.item]);
+    let held = restored.bank.unpaid_entry(&copied.id).unwrap().held;
+    assert_eq!((held, restored.held([3])), (Some(HoldReason::DoubleSpend), [0]));
+    restored.handle(START, Input::Note(Decision::Charge.fact(copied.id, 1)));
+    restored.submit(START, &[&honest.item]);
+    assert_eq!(restored.held([1, 2, 3]), [400, 100, 100]);
+    assert_eq!(audit(network().id(), BANK, &restored.events).findings, []);
 }
 
 /// A payment lost in a restore is resubmitted, with its payee's refusal in the same batch or a
@@ -413,6 +435,30 @@ fn payment_that_staff_paid_out_is_not_also_a_debt() {
     restored.handle(CLAIM_UNTIL, Input::Operate(pay_out));
     restored.submit(CLAIM_UNTIL, &[&made.item]);
     assert_eq!(restored.held([1, 2]), [70, 30]);
+}
+
+#[test]
+fn sale_is_paid_if_a_second_restore_loses_its_pay_out() {
+    let (mut world, payer, mut log, [payee, _], mut restored) = village(100);
+    let (backup, made) = (world.events.clone(), log.pay(&payer, &payee, 30));
+    world.submit_one(&made.item);
+    restored.meet(&world, &payer);
+    restored.handle(CLAIM_UNTIL, Input::Tick);
+    let kind = OperationKind::PayOut { author: payer.key(), serial: Serial(1), to: customer(2) };
+    let pay_out = Operation { kind, currency: inr(), amount: amount(30), reference: [9; 16] };
+    restored.handle(CLAIM_UNTIL, Input::Operate(pay_out.clone()));
+    restored.submit(CLAIM_UNTIL, &[&made.item]);
+    let records = Vec::from_iter(restored.events.iter().filter_map(Record::of));
+
+    // Without the payer's checkpoint, these books know of no lost sale, and refuse the pay-out.
+    let mut again = Restored::of(&World::of(&backup, START));
+    let accounts = Accounts { operations: vec![pay_out], ..Accounts::of(&again.bank) };
+    let rebuilt = again.bank.rebuild_with(START, [7; 32], &[], (&accounts, &records), &again.keys);
+    assert!(rebuilt.missing.contains(&Missing::Operation([9; 16])));
+    again.events.extend(rebuilt.outputs.events);
+    again.submit(START, &[&made.item]);
+    assert_eq!(again.held([2]), [30]);
+    assert_eq!(audit(network().id(), BANK, &again.events).findings, []);
 }
 
 #[test]
