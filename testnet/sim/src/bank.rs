@@ -17,13 +17,14 @@ use hundi_journal::event::Event;
 use hundi_journal::input::{Input, Keys};
 use hundi_journal::news::Cursor;
 use hundi_journal::output::{Notification, Outputs};
+use hundi_journal::rebuild::Missing;
 use hundi_ledger::id::{AuthorId, BankNumber, Hash, PublicKey, Serial};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::network::Network;
 use hundi_ledger::record::sign;
 use hundi_ledger::replica::Key;
 use hundi_seeded::SeededRng;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::mem;
 use std::rc::Rc;
 
@@ -239,13 +240,14 @@ impl BankHost {
         items: &[Vec<u8>],
         file: &OperationsFile,
         trace: &mut Trace,
-    ) {
+    ) -> BTreeSet<Missing> {
         let (now, entropy) = (self.clock(now_ms), self.entropy.bytes());
-        let Some(bank) = &mut self.bank else { return };
+        let Some(bank) = &mut self.bank else { return BTreeSet::new() };
         mem::swap(bank.verifier(), &mut self.verifier.borrow_mut());
         let rebuilt = bank.rebuild_with(now, entropy, items, file.contents(), &self.keys);
         mem::swap(bank.verifier(), &mut self.verifier.borrow_mut());
         self.store(now, rebuilt.outputs, Vec::new(), trace);
+        rebuilt.missing
     }
 
     /// Queues the bank's outputs for one input as a pending atomic write.

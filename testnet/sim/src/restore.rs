@@ -172,8 +172,9 @@ impl World {
         }
         let is_away = is_stormy && host.operator_rng.percent(50);
         let file = host.file.clone().filter(|_| !is_away).unwrap_or_default();
-        host.rebuild(now_ms, &items, &file, &mut self.trace);
+        let missing = host.rebuild(now_ms, &items, &file, &mut self.trace);
         let life = host.life;
+        self.defer_pay_outs(bank, &missing);
         self.counters.rebuilt += 1;
         self.record_resumption(bank);
         self.compare_with_file(bank);

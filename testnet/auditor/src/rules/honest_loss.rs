@@ -21,10 +21,12 @@ pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
             continue;
         }
         let in_time =
-            decision.grant.is_some_and(|grant| decision.arrival.clock_s < grant.claim_until)
-                && !is_replayed_debt(bank, decision);
+            decision.grant.is_some_and(|grant| decision.arrival.clock_s < grant.claim_until);
         let owed = decision.due == Expectation::Paid || accepted.contains(id) && in_time;
-        if owed && let Some(how) = describe_loss(known, bank, decision) {
+        if owed
+            && !is_replayed_debt(bank, decision)
+            && let Some(how) = describe_loss(known, bank, decision)
+        {
             let what = format!(
                 "of bank {} a payment of {} that came in time at gateway {}, {} ms, {how}",
                 bank.facts.number,

@@ -25,10 +25,18 @@ pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     early.collect()
 }
 
-/// Returns whether a replaced journal had seen the author spend under a later grant.
+/// Returns whether a replaced journal had seen the author spend under a later grant, or under this
+/// one after its claim deadline.
 fn had_ended(known: &DecodedFacts<'_>, bank: &Bank<'_>, release: &Release) -> bool {
-    let mut lost = bank.facts.lost_answers().filter_map(|it| known.entry(&it.entry));
-    lost.any(|it| it.header.author == release.author && it.header.serial > release.serial)
+    let grant = bank.intake.grants.get(&(release.author, release.serial));
+    bank.facts.lost_answers().any(|answer| {
+        let is_late = grant.is_some_and(|it| answer.clock_s >= it.claim_until);
+        known.entry(&answer.entry).is_some_and(|it| {
+            let serial = it.header.serial;
+            it.header.author == release.author
+                && (serial > release.serial || serial == release.serial && is_late)
+        })
+    })
 }
 
 fn too_early(bank: &Bank<'_>, release: &Release) -> Option<&'static str> {

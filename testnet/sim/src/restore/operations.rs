@@ -11,6 +11,7 @@ use super::super::world::World;
 use hundi_journal::event::{Change, Event as Happened};
 use hundi_journal::hold::{Actor, HoldInput, HoldTerms, Purpose};
 use hundi_journal::input::{Input, Operation, OperationKind};
+use hundi_journal::rebuild::Missing;
 use hundi_journal::rebuild::accounts::Accounts;
 use hundi_journal::record::Record;
 use hundi_ledger::money::{Amount, Currency};
@@ -142,6 +143,20 @@ impl World {
         });
         for input in inputs.collect::<Vec<_>>() {
             self.send_to_bank(bank, Input::Hold(input));
+        }
+    }
+
+    /// Leaves the pay-outs that a rebuild could not repeat to staff, as its follow-up tasks do. The
+    /// rebuilt books do not know of the lost sale yet, and its shop is paid when they do.
+    pub(super) fn defer_pay_outs(&mut self, bank: u32, missing: &BTreeSet<Missing>) {
+        let Some(file) = &mut self.hosts[bank as usize].file else { return };
+        let is_deferred = |it: &mut Operation| {
+            matches!(it.kind, OperationKind::PayOut { .. })
+                && missing.contains(&Missing::Operation(it.reference))
+        };
+        for operation in file.accounts.operations.extract_if(.., is_deferred) {
+            file.references.remove(&operation.reference);
+            self.truth.books[bank as usize].missing_operations.remove(&operation.reference);
         }
     }
 
