@@ -60,6 +60,7 @@ pub mod remittances;
 pub mod revocations;
 pub mod risk;
 pub mod rows;
+pub mod sale_refunds;
 pub mod sales;
 pub mod slips;
 pub(crate) mod sql;

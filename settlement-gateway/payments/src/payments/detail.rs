@@ -14,7 +14,7 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::posting::lookup;
 use hundi_gateway_service::safety::projection;
 use hundi_gateway_service::{Service, parse};
-use hundi_gateway_storage::db::{external, orders, remittances};
+use hundi_gateway_storage::db::{external, orders, remittances, sale_refunds};
 use hundi_gateway_types::base::house::is_house;
 use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_gateway_types::dto::bookings::StepLine;
@@ -301,12 +301,12 @@ pub(super) fn parts(whole: &hundi_api::payment::Payment) -> Vec<Hash> {
     parts
 }
 
-async fn returned_minor(app: &Service, entry: Hash) -> Result<u64, Problem> {
+pub(super) async fn returned_minor(app: &Service, entry: Hash) -> Result<u64, Problem> {
     Ok(refunds_of(app, entry).await?.iter().map(|(_, minor)| minor).sum())
 }
 
 /// Lists the IDs and amounts of an entry's refunds that have not failed, oldest first: those signed at
-/// this bank, those cleared by another, and those of its order.
+/// this bank, those cleared by another, and those from the account.
 pub(super) async fn refunds_of(app: &Service, id: Hash) -> Result<Vec<(String, u64)>, Problem> {
     let read = app.bank.ask(move |bank| {
         let is_denied = bank.refusal_decision(&id) == Some(Decision::Deny);
@@ -328,12 +328,18 @@ pub(super) async fn refunds_of(app: &Service, id: Hash) -> Result<Vec<(String, u
         journal.sound().map(|()| all)
     });
     let mut all = signed.await?;
-    projection::with_db(app, move |db| {
+    let stored = projection::with_db(app, move |db| {
         let cleared = remittances::refunds_of(db, &id.0)?.into_iter();
         all.extend(cleared.filter_map(|it| Some((Hash(it.entry).to_string(), it.amount_minor()?))));
         let of_order = orders::offline::refunds_of(db, &id.0)?.into_iter();
         all.extend(of_order.map(|it| (PaymentId(it.reference()).to_string(), it.minor)));
-        Ok(all)
-    })
-    .await
+        Ok((all, sale_refunds::of_entry(db, &id.0)?))
+    });
+    let (mut all, of_lost_device) = stored.await?;
+    for refund in of_lost_device {
+        // The database can be ahead of a restored journal.
+        let posted = lookup::find_posted(app, refund.reference()).await?;
+        all.extend(posted.map(|_| (PaymentId(refund.reference()).to_string(), refund.minor)));
+    }
+    Ok(all)
 }

@@ -4,6 +4,7 @@
 //! reference is derived from the payment's ID and that index. Each index is reserved for one
 //! idempotency key, so that a retry cannot refund twice.
 
+mod lost_device;
 pub mod read;
 
 pub use read::{find, of_payment};
@@ -109,16 +110,14 @@ impl Notes {
 /// Responds with the refunded payment, whose `refund` is the new refund's ID.
 pub async fn refund_payment(call: Call, body: NewRefund) -> Result<PaymentDetail, Problem> {
     let (key, Call { app, by: me, at: id, .. }) = (call.reference_or(None)?, call);
-    if id.parse::<Hash>().is_ok() {
-        detail::find(&app, Some(&me), &id).await?;
-        let detail = "this payment was made offline: refund it on the device that received it, or through its order";
-        return Err(Problem::conflict(detail).with_code(ErrorCode::OfflinePayment));
-    }
     if me.reach.refund_orders_only && detail::find(&app, Some(&me), &id).await?.order.is_none() {
         let detail = "this API key can refund only orders: log in to refund other payments";
         return Err(Problem::forbidden(detail).with_code(ErrorCode::NoRight));
     }
-    let refund = create(&app, &me, key, parse(&id, "payment")?, body, None).await?;
+    let refund = match id.parse::<Hash>() {
+        Ok(entry) => Box::pin(lost_device::create(&app, &me, key, entry, body)).await?,
+        Err(_) => create(&app, &me, key, parse(&id, "payment")?, body, None).await?,
+    };
     let mut paid = detail::find(&app, Some(&me), &refund.refund_of.unwrap_or(id)).await?;
     paid.line.refund = Some(refund.id);
     paid.refund_id = Some(refund.refund_id);

@@ -160,8 +160,8 @@ impl Instruction {
         }
     }
 
-    /// Builds a refund of an order's offline payment. The caller must check that it does not exceed
-    /// the amount paid.
+    /// Builds a refund of an offline payment from the account. The caller must check that it does
+    /// not exceed the amount paid.
     pub fn offline_refund(
         me: &Customer,
         reference: [u8; 16],

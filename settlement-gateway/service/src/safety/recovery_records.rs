@@ -21,10 +21,11 @@ use hundi_gateway_storage::db::orders::offline::Terminal;
 use hundi_gateway_storage::db::payments::RefundKey;
 use hundi_gateway_storage::db::projection::{OUTBOX, VERSIONS, set_version_stmts};
 use hundi_gateway_storage::db::rails::{AcceptedRate, Component};
-use hundi_gateway_storage::db::recovery_codes::{CoolingOff, RecoveryCode};
+use hundi_gateway_storage::db::recovery_codes::{CoolingOff, RecoveryCode, Replacement};
 use hundi_gateway_storage::db::remittances::Remittance;
 use hundi_gateway_storage::db::revocations::Credential;
 use hundi_gateway_storage::db::risk::{ActiveModel, ReviewOutline, RuleChange};
+use hundi_gateway_storage::db::sale_refunds::SaleRefund;
 use hundi_gateway_storage::db::villages::Village;
 use hundi_gateway_storage::db::{Database, complaints, external, orders, staff};
 use hundi_gateway_storage::journal::StoreError;
@@ -249,6 +250,10 @@ pub enum Fact {
     Complaint(complaints::Outline),
     /// A dispute or fraud flag was opened or decided.
     Review(ReviewOutline),
+    /// A device has taken the place of the one whose recovery code it used.
+    Replacement(Replacement),
+    /// An offline sale of a lost device was refunded from the account.
+    SaleRefund(SaleRefund),
 }
 
 /// The assignment of an account to a customer login.
@@ -339,6 +344,8 @@ impl Fact {
             | Self::BankWrittenOff { .. }
             | Self::PullCounted { .. }
             | Self::Claimed { .. }
+            | Self::Replacement(_)
+            | Self::SaleRefund(_)
             | Self::RefundKey(_) => return None,
         };
         Some([name.as_bytes(), b":", &id].concat())
@@ -372,6 +379,7 @@ impl Fact {
             | Self::Rule(_)
             | Self::Model(_)
             | Self::Review(_)
+            | Self::Replacement(_)
             | Self::Toggled { .. } => true,
             Self::Till(_)
             | Self::TillExplained { .. }
@@ -402,6 +410,7 @@ impl Fact {
             | Self::Limit(_)
             | Self::Village { .. }
             | Self::Complaint(_)
+            | Self::SaleRefund(_)
             | Self::External(_) => false,
         }
     }
@@ -566,6 +575,16 @@ mod tests {
         for kind in [255, 256 + 15] {
             assert_eq!(Fact::decode(&StoredFact { kind, ..stored.clone() }), None);
         }
+    }
+
+    #[test]
+    fn rebuild_recognises_a_sale_refund() {
+        use orders::offline::{Refund, RefundKind};
+        let (key, kind) = (hundi_gateway_types::base::id::OperationId([1; 16]), RefundKind::Amount);
+        let refund = Refund { key, entry: [2; 32], payer: [3; 16], minor: 4, kind };
+        let record = SaleRefund { sale: [5; 32], refund };
+        let stored = Fact::SaleRefund(record).encode([1; 16], 2);
+        assert_eq!(SaleRefund::from_fact(&stored), Some(record));
     }
 
     #[test]

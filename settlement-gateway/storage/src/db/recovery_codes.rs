@@ -1,5 +1,5 @@
-//! Recovery codes, with which a customer replaces a wallet without staff, and the cooling-off period
-//! that follows. Both are projections of the journal.
+//! Recovery codes, with which a customer replaces a wallet without staff, the replacements, and the
+//! cooling-off period that follows each. All are projections of the journal.
 
 use super::collections::Collection;
 use super::rows::SqlStatement;
@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 const CODES: Collection<RecoveryCode> = Collection::of("recovery-code");
 const COOLING_OFF: Collection<CoolingOff> = Collection::of("cooling-off");
+const REPLACEMENTS: Collection<Replacement> = Collection::of("device replacement");
 
 /// A device's recovery code. Times are in Unix seconds.
 #[derive(
@@ -57,6 +58,46 @@ impl CoolingOff {
     pub fn store_stmt(&self) -> Result<SqlStatement, StoreError> {
         COOLING_OFF.adding(&self.device, Some(self.account), self)
     }
+}
+
+/// The keys of a device that joined by a recovery code, and of the one that had made the code.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
+)]
+pub struct Replacement {
+    pub account: [u8; 16],
+    pub old: [u8; 32],
+    pub new: [u8; 32],
+}
+
+impl Replacement {
+    pub fn store_stmt(&self) -> Result<SqlStatement, StoreError> {
+        REPLACEMENTS.adding(&self.new, Some(self.account), self)
+    }
+}
+
+/// Lists the device that `device` has replaced, the one that that had replaced, and so on.
+pub fn predecessors(db: &dyn Database, device: &PublicKey) -> Result<Vec<PublicKey>, StoreError> {
+    let (mut all, mut newer) = (Vec::new(), *device);
+    while let Some(it) = REPLACEMENTS.get(db, &newer.0)? {
+        newer = PublicKey(it.old);
+        if all.contains(&newer) {
+            break;
+        }
+        all.push(newer);
+    }
+    Ok(all)
+}
+
+/// Whether `device` was replaced by one that has not been replaced in turn.
+pub fn is_last_replaced(
+    db: &dyn Database,
+    account: &CustomerId,
+    device: &PublicKey,
+) -> Result<bool, StoreError> {
+    let all = REPLACEMENTS.about(db, &account.0)?;
+    let successor = |key: [u8; 32]| all.iter().find(|it| it.old == key).map(|it| it.new);
+    Ok(successor(device.0).is_some_and(|it| successor(it).is_none()))
 }
 
 pub fn find(db: &dyn Database, id: &InvitationId) -> Result<Option<RecoveryCode>, StoreError> {

@@ -417,7 +417,7 @@ pub enum ErrorCode {
     NotUnderReview,
     /// The offline payment cannot be posted yet, or the merchant code is not valid yet. Try later.
     NotYet,
-    /// An offline payment is refunded through its order, or by the phone that received it.
+    /// An offline payment is refunded through its order, or by the phone that received it unless that is lost.
     OfflinePayment,
     /// A sweep rule needs two accounts of the same customer.
     OneAccount,

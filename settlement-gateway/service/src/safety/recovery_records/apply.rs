@@ -67,6 +67,8 @@ impl Fact {
             | Self::Remittance(_)
             | Self::ItemisedFrom { .. }
             | Self::CoolingOff(_)
+            | Self::Replacement(_)
+            | Self::SaleRefund(_)
             | Self::Membership { .. }
             | Self::BankWrittenOff { .. }
             | Self::CoreLink(_)
@@ -153,6 +155,8 @@ impl Fact {
             }
             Self::RecoveryCode(code) => code.store_stmts(db)?,
             Self::CoolingOff(period) => vec![period.store_stmt()?],
+            Self::Replacement(it) => vec![it.store_stmt()?],
+            Self::SaleRefund(ref it) => vec![it.store_stmt()?],
             Self::Remittance(ref remittance) => remittance.store_stmts()?,
             Self::Toggled { ref component, is_on } => vec![component.toggle_stmt(is_on)?],
             Self::RailCase(ref case) => case.store_stmts()?,
