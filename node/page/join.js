@@ -9,7 +9,7 @@ import { go } from "/page/navigation.js";
 import { Bar, Dock, Seal, Sum } from "/page/parts.js";
 import { platform } from "/page/platform.js";
 import { RoleChoice, setRole } from "/page/role.js";
-import { clock, date, has, language, say, switchLanguage } from "/page/words.js";
+import { clock, date, has, language, money, say, switchLanguage } from "/page/words.js";
 
 /** The enrolment can arrive through the mesh before the join response, which brings the digits. */
 export let isJoining = false;
@@ -32,7 +32,7 @@ const MEET_EVERY = 3000;
 
 /** A recovery code starts with SAVE, or has seven groups. People write 0, 1 and 8 for the letters that it has instead. */
 const recoveryCodeIn = (text) => text.match(/\b(save([-\s]*[a-z0-8]){22}|([a-z0-8]{4}[- ]){6}[a-z0-8]{2})\b/i)?.[0]
-  .replace(/[-\s018]/g, (it) => ({ 0: "O", 1: "I", 8: "B" })[it] ?? "").replace(/.{4}/g, "$&-");
+  .replace(/\W/g, "").replace(/.{4}/g, "$&-");
 
 /** Reads the secret out of whatever people bring. */
 const invitationIn = (text) => text.match(/(?:join=|\b)(?!save)([a-z2-7]{26})\b/i)?.[1] ?? recoveryCodeIn(text);
@@ -43,10 +43,16 @@ export function dropInvitation() {
   history.replaceState(history.state, "", "/");
 }
 
-function whyNotRecovered({ code, params, message }) {
+function whyNotRecovered({ status, code, params, message }) {
   const from = params?.usable_from;
+  if (status === 0) return say("join-offline");
   return from ? say("recovery-from", { day: date(from), time: clock(from) }) : has(`recovery-${code}`) ? say(`recovery-${code}`) : message;
 }
+
+/** @param {{ currency: string, reserved_minor: number, back_by: number | null, is_all_reserved: boolean }} preview */
+const RecoveryTerms = ({ currency, reserved_minor: minor, back_by: until, is_all_reserved: isAll }) => currency && html`<div class="note" role="status">
+  ${until && html`<p><b>${say("replace-reserve", { sum: money(minor, currency), day: date(until) })}</b> ${say("replace-sooner")}</p>`}
+  <p>${say(isAll ? "replace-all" : "replace-wait")}</p></div>`;
 
 /** Joins a bank: nothing happens before somebody taps. */
 export function Join({ own, invitation, isPrivate, look, redraw }) {
@@ -61,21 +67,34 @@ export function Join({ own, invitation, isPrivate, look, redraw }) {
     const timer = !bank && setInterval(meet, MEET_EVERY);
     return () => clearInterval(timer);
   }, [bank]);
-  const [isRecovery, setRecovery] = useState(Boolean(invitation && recoveryCodeIn(invitation)));
+  const [isRecovery, setRecovery] = useState(Boolean(invitation && (/^save/i.test(invitation) || recoveryCodeIn(invitation))));
+  const code = isRecovery && secret !== null && recoveryCodeIn(secret);
+  const entered = code || secret;
+  const [previewed, setPreviewed] = useState({});
+  const terms = previewed[entered];
+  const preview = async () => {
+    setBusy(true);
+    setProblem("");
+    await ask("/v1/join/preview", { invitation: entered }).then((it) => setPreviewed({ [entered]: it }), (refused) => setProblem(whyNotRecovered(refused)));
+    setBusy(false);
+  };
+  useEffect(() => { if (code && bank) preview(); }, [code, bank]);
   const join = async () => {
+    // Nobody replaces a wallet before they have read what stays set aside.
+    if (isRecovery && !terms) return preview();
     setBusy(true);
     setProblem("");
     try {
       stay();
       isJoining = true;
-      await ask("/v1/join", { invitation: (isRecovery && recoveryCodeIn(secret)) || secret });
+      await ask("/v1/join", { invitation: entered });
       dropInvitation();
       if (wantsLock) go("Lock");
       await look();
     } catch (refused) {
       isJoining = false;
       // Without a connection the invitation is as good as before.
-      setProblem(refused.status === 0 ? say("join-offline") : isRecovery ? whyNotRecovered(refused) : refused.message);
+      setProblem(isRecovery || refused.status === 0 ? whyNotRecovered(refused) : refused.message);
       if (refused.status !== 0 && !isRecovery) setSecret(null);
     }
     setBusy(false);
@@ -103,10 +122,10 @@ export function Join({ own, invitation, isPrivate, look, redraw }) {
     const link = `${location.origin}/#join=${secret}`;
     return html`<section class="screen home"><div class="cover">${top}
         <div class="hello">${!unsafe && !isRecovery && html`<${Seal} name=${bank} kind="sewn" />`}<p class="name">${isRecovery ? say("replace") : bank && say("invited", { bank })}</p>${(!unsafe || isRecovery) && html`<p>${say(isRecovery ? "replace-why" : "invited-why")}</p>`}</div></div>
-      <div class="body">${platform.Invitation && !busy && html`<${platform.Invitation} link=${link} />`}${unsafe
+      <div class="body">${terms && RecoveryTerms(terms)}${platform.Invitation && !busy && html`<${platform.Invitation} link=${link} />`}${unsafe
         ? html`<div class="note problem" role="alert"><b>${say(`join-${unsafe}`)}</b><p>${say(`join-${unsafe}-why`)}</p><${Copy} text=${link} label=${say("copy-invitation")} /></div>`
         : html`<label class="tick"><input type="checkbox" checked=${wantsLock} onChange=${() => setWantsLock(!wantsLock)} />${say("join-lock")}</label>`}
-        ${trouble}${typed}${unsafe ? html`<${RoleChoice} />` : html`<p class="lead">${say("first")}</p>`}</div>
+        ${trouble}${typed}${unsafe ? html`<${RoleChoice} />` : !terms && html`<p class="lead">${say("first")}</p>`}</div>
       <${Dock}>${unsafe ? html`<button class="or" disabled=${busy} onClick=${join}>${say("join-anyway")}</button>` : [true, false].map(joinAs)}</${Dock}></section>`;
   }
   const welcome = storage.getItem(HAD_WALLET) ? "wallet-deleted" : "welcome";

@@ -36,8 +36,10 @@ export function recoveryCards(account, go) {
   const period = account.cooling_off;
   const stopped = account.devices.findLast((/** @type {any} */ it) => it.frozen && it.reserved_minor > 0);
   const reserve = stopped && { sum: money(stopped.reserved_minor, account.currency), day: date(stopped.back_by) };
+  // Without money, the cooling-off period is not what she waits for.
+  const isEmpty = stopped && !account.balance_minor && !account.devices.some((/** @type {any} */ it) => it.is_this && it.reserved_minor);
   // A till has room for one card.
-  const ofNewWallet = () => [coolingOffText(period), reserve && say("stopped-reserve", reserve), !storage.getItem(OFFERED) && say("recovery-used")].filter(Boolean).join(" ");
+  const ofNewWallet = () => [!isEmpty && coolingOffText(period), reserve && say("stopped-reserve", reserve), !storage.getItem(OFFERED) && say("recovery-used")].filter(Boolean).join(" ");
   return [
     period && html`<${Card} key="cooling-off" mark="!" text=${period.is_this ? ofNewWallet() : say("replaced-elsewhere")} />`,
     stopped && !period?.is_this && storage.getItem(READ) !== stopped.author && html`<${Card} key="stopped" mark="◔" text=${say("stopped-reserve", reserve)}>

@@ -51,15 +51,21 @@ pub(crate) const GROUPS: &Groups = &[
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Join a bank with its invitation link.
+    /// Join a bank with its invitation link, or replace a wallet with its recovery code.
     ///
     /// The device then synchronises with the bank over the internet, and its wallet has online
     /// payments, vouchers and groups.
-    #[command(after_help = r#"Example:
-  hundi join "INVITATION-LINK""#)]
+    #[command(after_help = r#"Examples:
+  hundi join "INVITATION-LINK"
+  hundi join pay.example.org RECOVERY-CODE"#)]
     Join {
         /// The invitation link; or the bank's public URL, if the bank has enrolled this device.
         link: String,
+        /// A recovery code, after the bank's public URL.
+        code: Vec<String>,
+        /// Only show what a recovery would leave set aside, and until when.
+        #[arg(long)]
+        dry_run: bool,
     },
     /// Generate this device's keys for a network and home bank.
     Init {
@@ -244,7 +250,7 @@ pub(crate) fn execute(args: Args) -> Result<Report, Failure> {
     };
     let command = match args.command {
         Command::Init { genesis, bank } => return setup::init(&dir, &genesis, bank),
-        Command::Join { link } => return join::join(&dir, &link),
+        Command::Join { link, code, dry_run } => return join::join(&dir, (&link, &code), dry_run),
         other => other,
     };
     let home = Home::open(&dir)?;

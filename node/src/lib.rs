@@ -25,6 +25,7 @@ pub use hundi_node_runtime::{
     client, command_line, daemon, disk, encryption, help, home, restore_detection, serve, store,
     telemetry, village,
 };
+pub use hundi_service::enrolment::parse_invitation;
 /// Re-export of the path parameter parser used by the wallet routes.
 pub use hundi_service::routes::named;
 pub use hundi_service::{duration, link, money, origin, pasted};

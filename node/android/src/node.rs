@@ -14,6 +14,7 @@ use hundi_node::bank::{BankClient, Dialer};
 use hundi_node::daemon::{Adapter, Clock};
 use hundi_node::disk;
 use hundi_node::home::{Home, HomeError};
+use hundi_service::online::BankRequest;
 use hundi_service::{Refusal, enrolment, wallet};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -217,6 +218,7 @@ impl Node {
             ("/app/forget", Some(_)) => Ok(self.delete_wallet().await.map(|()| json!({}))?),
             ("/v1/phone", None) => Ok(self.status().await?),
             ("/v1/bank", None) => Ok(json!(self.client.bank().await?)),
+            ("/v1/join/preview", body) => self.client.send(BankRequest::new(path, body)).await,
             ("/v1/join", Some(body)) => Ok(self.join(body).await?),
             ("/v1/requests", Some(Value::Object(mut request))) => {
                 let device = self.joined_device().await?;

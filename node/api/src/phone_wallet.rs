@@ -35,6 +35,29 @@ pub struct Join {
     pub signature: String,
 }
 
+/// Asks what joining with a recovery code would mean (`POST /v1/join/preview`).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct JoinPreview {
+    /// The recovery code.
+    pub invitation: String,
+}
+
+/// The money that a recovery would leave on the old phone. Empty for a code that is used already.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecoveryPreview {
+    /// The account's ISO 4217 currency code.
+    pub currency: Option<String>,
+    /// What is set aside for the old phone, in minor units.
+    pub reserved_minor: u64,
+    /// When the unspent part returns at the latest, in Unix seconds.
+    pub back_by: Option<u64>,
+    /// That day in the bank's time zone.
+    pub back_on: Option<String>,
+    /// Whether the account has no other money.
+    pub is_all_reserved: bool,
+}
+
 /// Response to a successful enrolment request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]

@@ -2,9 +2,10 @@
 //! sends the requests.
 
 use crate::Refusal;
+use crate::pasted::pasted_whole;
 use borsh::{BorshDeserialize, BorshSerialize};
 use data_encoding::{BASE32_NOPAD, HEXLOWER_PERMISSIVE};
-use hundi_api::phone_wallet::{Bank, Join, Phone, SignedQuery};
+use hundi_api::phone_wallet::{Bank, Join, JoinPreview, Phone, SignedQuery};
 use hundi_engine::{Engine, Keys};
 use hundi_ledger::device_request::DeviceRequest;
 use hundi_ledger::id::{BankNumber, NetworkId};
@@ -15,6 +16,9 @@ use serde::{Deserialize, Serialize};
 /// Difference between the device's and the bank's clock below which no correction is made, in
 /// milliseconds.
 const CLOCK_TOLERANCE_MS: u64 = 60_000;
+
+/// The length of an invitation's secret in base32.
+const INVITATION_CHARS: usize = (INVITATION_BYTES * 8).div_ceil(5);
 
 /// The secret of an invitation.
 pub type Invitation = [u8; INVITATION_BYTES];
@@ -109,13 +113,28 @@ fn incomplete_invitation() -> Refusal {
     Refusal::input("the invitation is incomplete: open the link on the paper again")
 }
 
-/// Parses the secret that follows `#join=` in an invitation link. A recovery code has dashes.
+/// Parses the invitation or recovery code at the start of `text`, however it was copied: in either
+/// case, with dashes or spaces, and with 0, 1 and 8 for the letters O, I and B.
 ///
 /// # Errors
 /// Fails if the secret is truncated or mistyped.
 pub fn parse_invitation(text: &str) -> Result<Invitation, Refusal> {
-    let secret = BASE32_NOPAD.decode(text.trim().replace('-', "").to_ascii_uppercase().as_bytes());
+    let text = pasted_whole(&text.replace("%20", ""));
+    let symbols = text.chars().filter(|it| !matches!(it, '-' | '\u{2010}'..='\u{2015}'));
+    let symbols = symbols.take(INVITATION_CHARS).map(|it| match it {
+        '0' => 'O',
+        '1' => 'I',
+        '8' => 'B',
+        _ => it.to_ascii_uppercase(),
+    });
+    let secret = BASE32_NOPAD.decode(String::from_iter(symbols).as_bytes());
     secret.ok().and_then(|it| it.try_into().ok()).ok_or_else(incomplete_invitation)
+}
+
+/// Returns the request that previews a recovery, or `None` if `secret` is no recovery code.
+pub fn recovery_preview(secret: &Invitation) -> Option<JoinPreview> {
+    let invitation = BASE32_NOPAD.encode(secret);
+    invitation.starts_with("SAVE").then_some(JoinPreview { invitation })
 }
 
 /// Extracts the network definition from the response to `GET /v1/bank`.

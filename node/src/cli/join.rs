@@ -1,47 +1,102 @@
-//! The `join` command: enrols this device with a bank's invitation link.
+//! The `join` command: enrols this device with a bank's invitation link or a recovery code.
 
 use super::account::{TEXT_MAX, parse_bank_origin, sanitise};
 use anyhow::anyhow;
 use hundi_api::Problem;
 use hundi_api::mesh::Status;
+use hundi_api::phone_wallet::RecoveryPreview;
 use hundi_ledger::id::BankNumber;
 use hundi_node::bank::{BankClient, Membership, UNREACHABLE};
 use hundi_node::client::Client;
-use hundi_node::command_line::{Failure, Report};
+use hundi_node::command_line::{Failure, Report, paragraph, tell};
 use hundi_node::device;
 use hundi_node::home::{Home, HomeError};
+use hundi_node::money::{parse_currency, show};
 use hundi_node::pasted::pasted_whole;
 use hundi_service::enrolment::{self, Invitation};
+use hundi_service::online::BankRequest;
 use serde_json::json;
+use std::io::{IsTerminal, stderr, stdin};
 use std::path::Path;
 
-/// The length of an invitation's secret in base32.
-const SECRET_CHARS: usize = (size_of::<Invitation>() * 8).div_ceil(5);
-
-pub(super) fn join(dir: &Path, link: &str) -> Result<Report, Failure> {
-    let (origin, invitation) = parse_link(link)?;
+/// `code` is the rest of the link, or a recovery code after the bank's address.
+pub(super) fn join(
+    dir: &Path,
+    (link, code): (&str, &[String]),
+    is_dry_run: bool,
+) -> Result<Report, Failure> {
+    let needs_marker = !code.is_empty() && !link.contains('#');
+    let marker = if needs_marker { "#join=" } else { "" };
+    let (origin, invitation) = parse_link(&[link, marker, &code.concat()].concat())?;
     let runtime = hundi_node::runtime::start().map_err(Failure::lacks)?;
-    runtime.block_on(enrol(dir, BankClient::new(origin), invitation))
+    let (client, mut preview) = (BankClient::new(origin), None);
+    if let Some(body) = invitation.as_ref().and_then(enrolment::recovery_preview) {
+        let request = BankRequest::new("/v1/join/preview", Some(json!(body)));
+        preview = Some(runtime.block_on(client.send(request)).map_err(failure)?);
+    }
+    let warning = preview.as_ref().map(describe).transpose()?.flatten();
+    if is_dry_run {
+        let unusable = || Failure::usage(anyhow!("--dry-run needs an unused recovery code"));
+        return Ok(Report::new(warning.ok_or_else(unusable)?, json!({ "recovery": preview })));
+    }
+    warning.as_deref().map_or(Ok(()), confirm)?;
+    runtime.block_on(enrol(dir, client, invitation, preview))
+}
+
+/// Says what a recovery does, unless its code is used already.
+fn describe(preview: &RecoveryPreview) -> Result<Option<String>, Failure> {
+    let Some(currency) = &preview.currency else { return Ok(None) };
+    let sum = show(preview.reserved_minor, parse_currency(currency).map_err(Failure::lacks)?);
+    let mut text = paragraph("", "Your earlier device will be stopped for good.");
+    if let Some(day) = &preview.back_on {
+        let day = sanitise(day, TEXT_MAX);
+        let reserve = format!(
+            "{sum} is set aside for it. What it has not spent returns by {day}, or as soon as it \
+             reaches the bank again."
+        );
+        text += &paragraph("", &reserve);
+    }
+    let meanwhile = if preview.is_all_reserved {
+        "That is all your money: until then, you can pay only with money that you receive."
+    } else {
+        "For two days, this device pays only up to your offline limit."
+    };
+    Ok(Some(text + &paragraph("", meanwhile)))
+}
+
+/// Shows a warning, and asks a person at a terminal whether to go on.
+fn confirm(warning: &str) -> Result<(), Failure> {
+    tell(warning.trim_end());
+    if !(stdin().is_terminal() && stderr().is_terminal()) {
+        return Ok(());
+    }
+    tell("Replace your wallet? [y/N]");
+    let mut answer = String::new();
+    stdin().read_line(&mut answer).map_err(Failure::lacks)?;
+    if ["y", "yes"].iter().any(|it| answer.trim().eq_ignore_ascii_case(it)) {
+        return Ok(());
+    }
+    Err(Failure::refused(anyhow!("nothing has changed, and the code still works")))
 }
 
 /// Finds the bank and the invitation in a link, which may be wrapped or inside a message.
 fn parse_link(text: &str) -> Result<(String, Option<Invitation>), Failure> {
-    let text = pasted_whole(text);
+    let text = pasted_whole(text).to_ascii_lowercase();
     let (link, rest) = text.split_once("#join=").map_or((&*text, None), |(a, b)| (a, Some(b)));
     let start = ["http://", "https://"].map(|scheme| link.rfind(scheme)).into_iter().max();
     let link = &link[start.flatten().filter(|_| rest.is_some()).unwrap_or(0)..];
     // Reject a bare invitation secret, so that it is not leaked by a DNS lookup as a host name.
     if !link.split('#').next().is_some_and(|address| address.contains(['.', ':'])) {
-        return Err(Failure::usage(anyhow!("this is not a link: copy all of it, from https://")));
+        return Err(Failure::usage(anyhow!(
+            "this is not a link: copy all of it, from https://, or put your bank's address before \
+             the code"
+        )));
     }
-    let secret = rest.map(|rest| {
-        String::from_iter(rest.chars().take_while(char::is_ascii_alphanumeric).take(SECRET_CHARS))
-    });
     let incomplete =
         |_| Failure::usage(anyhow!("the invitation is incomplete: copy the whole link"));
     Ok((
         parse_bank_origin(link)?,
-        secret.as_deref().map(enrolment::parse_invitation).transpose().map_err(incomplete)?,
+        rest.map(enrolment::parse_invitation).transpose().map_err(incomplete)?,
     ))
 }
 
@@ -49,6 +104,7 @@ async fn enrol(
     dir: &Path,
     client: BankClient,
     invitation: Option<Invitation>,
+    preview: Option<RecoveryPreview>,
 ) -> Result<Report, Failure> {
     let bank = client.bank().await.map_err(failure)?;
     let home = match Home::open(dir) {
@@ -81,7 +137,11 @@ async fn enrol(
     let mut text = format!("joined {}\n", sanitise(&bank.name, TEXT_MAX));
     text.extend(digits.iter().map(|digits| format!("Read these digits to your bank: {digits}\n")));
     text += "Start the device with `hundi run`, and open the wallet with `hundi page`.\n";
-    Ok(Report::new(text, json!({ "author": author, "bank": bank.bank, "digits": digits })))
+    let mut fields = json!({ "author": author, "bank": bank.bank, "digits": digits });
+    if preview.is_some() {
+        fields["recovery"] = json!(preview);
+    }
+    Ok(Report::new(text, fields))
 }
 
 pub(super) fn failure(problem: Problem) -> Failure {
@@ -102,6 +162,21 @@ mod tests {
             assert!(super::parse_link(text).is_err(), "{text}");
         }
         assert!(super::parse_link("pay.example.org").is_ok());
+    }
+
+    #[test]
+    fn recovery_link_is_read_however_it_was_copied() {
+        let secret = parse_invitation("SAVEOIBKAXHKAXHKAXHKAXHKAA").unwrap();
+        for text in [
+            "https://pay.example.org/#join=SAVE-OIBK-AXHK-AXHK-AXHK-AXHK-AA",
+            "HTTPS://PAY.EXAMPLE.ORG/#JOIN=SAVE-OIBK-AXHK-AXHK-AXHK-AXHK-AA.",
+            "pay.example.org#join=save 018k axhk axhk axhk axhk aa is my code",
+            "pay.example.org/#join=SAVE%20OIBK\u{2013}AXHK\u{2011}AXHK\u{200b}AXHK - AXHK-AA",
+        ] {
+            let expected = ("https://pay.example.org".to_owned(), Some(secret));
+            assert_eq!(super::parse_link(text).ok(), Some(expected), "{text}");
+        }
+        assert!(super::parse_link("pay.example.org/#join=SAVE-OIBK-AXHK-AXHK-AXHK-AXHK").is_err());
     }
 
     #[test]

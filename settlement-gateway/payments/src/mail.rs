@@ -15,6 +15,7 @@ use hundi_gateway_types::base::terminal_key::is_terminal;
 use hundi_journal::account::CustomerId;
 use hundi_journal::mail::Correspondent;
 use hundi_journal::renewal::Courier;
+use hundi_ledger::cover::CoverClaim;
 use hundi_ledger::id::{AuthorId, BankNumber};
 use hundi_ledger::mail::contents::{Line, OtherDevice};
 use hundi_ledger::mail::{Answer, Dispatch, Envelope, News, Notice, Request};
@@ -36,7 +37,8 @@ const TEXT_BYTES_MAX: usize = 64;
 struct Sender {
     address: Correspondent,
     account: (CustomerId, Currency),
-    /// Whether it speaks for the account. A frozen device or a delegate's key only resubmits.
+    /// Whether it speaks for the account. A frozen device or a delegate's key only resubmits,
+    /// and a replaced device also claims.
     is_owners: bool,
 }
 
@@ -122,8 +124,25 @@ async fn decide(app: &Service, sender: Sender, dispatch: Dispatch) -> Result<Vec
         return Ok(Vec::new());
     }
     let (device, account) = (sender.address.device, sender.account.0);
+    let is_replaced = !sender.is_owners && covers::may_claim_when_frozen(app, device.key).await?;
     let decided = app.bank.call(move |bank, now, entropy, keys| {
-        let (outputs, answers) = bank.answer(now, entropy, (device.key, &dispatch), keys)?;
+        let (mut outputs, mut answers) =
+            bank.answer(now, entropy, (device.key, &dispatch), keys)?;
+        // The journal postpones the claims of every frozen device.
+        let requests = dispatch.requests.iter().enumerate().rev().filter(|_| is_replaced);
+        let claims = requests.filter_map(|(at, request)| match request {
+            Request::Claim { entry, receipt } => {
+                Some((at, CoverClaim::new(entry.clone(), receipt.clone())))
+            }
+            _ => None,
+        });
+        let (places, claims): (Vec<_>, Vec<_>) = claims.unzip();
+        if !claims.is_empty() {
+            let (entropy, cover) = (blake3::hash(&entropy).into(), &dispatch.cover[..]);
+            let (more, paid) = bank.claim(now, entropy, (device.key, cover), &claims, keys)?;
+            outputs.append(more);
+            places.into_iter().zip(paid).for_each(|(at, paid)| answers[at] = paid.into());
+        }
         Ok((outputs, (answers, dispatch.requests)))
     });
     let (mut answers, requests) = decided.await?;

@@ -82,6 +82,11 @@ fn format_cover(cover: &DeviceCover) -> String {
     let mut lines = Vec::from_iter(cover.name.clone());
     if cover.ceiling_minor == 0 {
         lines.push(format!("no cover for new sales ({source})"));
+    } else if cover.status == "stopped" {
+        lines.push(format!(
+            "the device is stopped: the pool backs its earlier sales until {}",
+            show_moment(cover.present_by)
+        ));
     } else {
         lines.push(format!(
             "ceiling {}, {} per payer ({source})",

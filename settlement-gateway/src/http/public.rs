@@ -114,6 +114,7 @@ impl PublicListener {
 pub(crate) fn router(public: Arc<PublicListener>) -> Router {
     let phones = Router::new()
         .route("/v1/join", post(join::join))
+        .route("/v1/join/preview", post(join::preview))
         .route("/v1/account", post(account::account))
         .route("/v1/account/payments", post(account::payments))
         .route("/v1/account/requests", post(account::requests))

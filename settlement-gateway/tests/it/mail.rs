@@ -26,7 +26,7 @@ fn carry(people: &Api, courier: &Person, parcel: &[Vec<u8>], reader: &Person) ->
 }
 
 /// Mails one page of requests, and returns their answers.
-fn ask(people: &Api, courier: &Person, sender: &Person, requests: Vec<Request>) -> Vec<Answer> {
+pub fn ask(people: &Api, courier: &Person, sender: &Person, requests: Vec<Request>) -> Vec<Answer> {
     let ids = Vec::from_iter(requests.iter().map(Request::id));
     let [notice] = &carry(people, courier, &[sender.dispatch(1, 1, requests)], sender)[..] else {
         panic!("one page gets one notice");
@@ -35,7 +35,7 @@ fn ask(people: &Api, courier: &Person, sender: &Person, requests: Vec<Request>) 
     notice.answers.iter().map(|it| it.1).collect()
 }
 
-fn claim(shop: &Person, sale: &Made) -> Request {
+pub fn claim(shop: &Person, sale: &Made) -> Request {
     Request::Claim { entry: sale.item.clone(), receipt: shop.receipt(sale, Accepted) }
 }
 

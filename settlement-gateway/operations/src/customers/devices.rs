@@ -22,7 +22,6 @@ use hundi_gateway_types::dto::integrations::ApiScope::{Read, Refund};
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::bank::Bank;
 use hundi_ledger::id::{AuthorId, PublicKey};
-use hundi_ledger::money::Currency;
 use hundi_node_runtime::api::openapi::describe_operation;
 
 pub fn commands() -> Vec<Command> {
@@ -60,7 +59,7 @@ async fn render(app: &Service, me: &Customer) -> Result<Devices, Problem> {
     let held = app.bank.ask(move |bank| {
         let mut devices = Vec::new();
         for (customer, currency) in own {
-            for (key, device) in account_devices(bank, None, customer, currency) {
+            for (key, device) in account_devices(bank, None, customer) {
                 let freeze = bank.authors().get(&key).and_then(|known| known.freeze);
                 let device = Device {
                     id: device.author.clone(),
@@ -172,21 +171,18 @@ pub fn account_devices(
     bank: &Bank,
     asks: Option<AuthorId>,
     customer: CustomerId,
-    currency: Currency,
 ) -> Vec<(PublicKey, phone_wallet::Device)> {
     let keys = bank.customers().get(&customer).map(|held| held.authors.iter());
     let device = |key: &PublicKey| {
         let author = AuthorId { bank: bank.number(), key: *key };
         let known = bank.authors().get(key).filter(|_| !bank.is_delegate(key))?;
         let frozen = known.freeze.is_some();
-        let reserved = |serial| available_balance(bank, Account::Reserve(author, serial), currency);
-        let open = known.grants.iter().filter(|(serial, _)| reserved(**serial) > 0);
-        let last = open.map(|(_, state)| u64::from(state.grant.claim_until)).max();
+        let (reserved_minor, last) = reserve(bank, key);
         let device = phone_wallet::Device {
             author: author.to_string(),
             is_this: Some(author) == asks,
             frozen,
-            reserved_minor: known.grants.keys().map(|serial| reserved(*serial)).sum(),
+            reserved_minor,
             back_by: last.filter(|_| frozen),
             kind: None,
             joined: None,
@@ -198,4 +194,15 @@ pub fn account_devices(
         .filter(|key| !terminal_key::is_terminal(bank, key))
         .filter_map(device)
         .collect()
+}
+
+/// Returns the money that is set aside for a device, in minor units, and the time by which the
+/// unspent part returns unless the device closes or renews its limit.
+pub(super) fn reserve(bank: &Bank, key: &PublicKey) -> (u64, Option<u64>) {
+    let Some(known) = bank.authors().get(key) else { return (0, None) };
+    let author = AuthorId { bank: bank.number(), key: *key };
+    let held = |serial| available_balance(bank, Account::Reserve(author, serial), known.currency);
+    let open = known.grants.iter().filter(|(serial, _)| held(**serial) > 0);
+    let last = open.map(|(_, state)| u64::from(state.grant.claim_until)).max();
+    (known.grants.keys().map(|serial| held(*serial)).sum(), last)
 }

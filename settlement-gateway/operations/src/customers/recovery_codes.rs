@@ -3,26 +3,30 @@
 //! A code is the secret of an invitation that is created when the code is used, and that confirms
 //! itself. Using it blocks the device that made it, and starts a cooling-off period.
 
-use super::devices::account_devices;
+use super::devices::{account_devices, reserve};
 use data_encoding::BASE32_NOPAD;
+use hundi_api::phone_wallet::RecoveryPreview;
+use hundi_gateway_payments::accounts::trial_balance::available_balance;
 use hundi_gateway_payments::offline::grants::freeze_lost;
 use hundi_gateway_payments::offline::limits;
 use hundi_gateway_payments::risk::auto_limits::{self, load_limits};
 use hundi_gateway_service::auth::passwords;
 use hundi_gateway_service::current_customer::find_open_account;
 use hundi_gateway_service::error::Problem;
-use hundi_gateway_service::safety::recovery_records::{Fact, record};
+use hundi_gateway_service::safety::recovery_records::{Fact, record, record_all};
 use hundi_gateway_service::{Service, random};
-use hundi_gateway_storage::db::recovery_codes::{self, CoolingOff, RecoveryCode};
+use hundi_gateway_storage::db::recovery_codes::{self, CoolingOff, RecoveryCode, Replacement};
 use hundi_gateway_storage::db::{
     Guest, INVITATION_SECONDS, Invitation, InvitationId, customer_details, devices, holders,
+    invitations,
 };
+use hundi_gateway_storage::journal::AccountRow;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::dto::customer_details::PausedBy;
-use hundi_journal::account::CustomerId;
+use hundi_journal::account::{Account, CustomerId};
 use hundi_ledger::id::{AuthorId, PublicKey};
 use hundi_ledger::join::INVITATION_BYTES;
-use hundi_ledger::money::{Amount, Currency};
+use hundi_ledger::money::Amount;
 use hundi_ledger::record::freeze::FreezeReason;
 use serde::Serialize;
 use serde_json::json;
@@ -103,15 +107,10 @@ pub async fn redeem(
     guest: Guest,
 ) -> Result<Option<Invitation>, Problem> {
     let (id, now) = (InvitationId::of(secret), guest.joined);
-    let lockout = format!("recovery:{}", BASE32_NOPAD.encode(&secret[..LOCKOUT_PREFIX_BYTES]));
-    passwords::record_attempt_with(app, &lockout, now, "codes", "or visit your bank").await?;
-    let Some(code) = app.with_db(move |db| recovery_codes::find(db, &id)).await? else {
+    let Some((code, row)) = find_usable(app, secret, Some(guest.author)).await? else {
         return Ok(None);
     };
-    passwords::reset_attempts(app, &lockout).await?;
     let (account, device) = (CustomerId(code.account), PublicKey(code.device));
-    let row = find_open_account(app, account).await?.ok_or_else(void)?;
-    check_usable(app, code, row.currency, guest.author).await?;
     let standing =
         load_limits(app, Some(vec![device])).await?.pop().map(|it| it.1).unwrap_or_default();
     let invitation = Invitation {
@@ -134,6 +133,50 @@ pub async fn redeem(
     claimed.await
 }
 
+/// Says what using a code would leave set aside, and changes nothing. Returns `None` for an unknown
+/// secret, and an empty preview for an invitation or a used code, of which only joining can tell more.
+pub async fn preview(
+    app: &Service,
+    secret: &[u8; INVITATION_BYTES],
+) -> Result<Option<RecoveryPreview>, Problem> {
+    let id = InvitationId::of(secret);
+    if app.with_db(move |db| invitations::find(db, &id)).await?.is_some() {
+        return Ok(Some(RecoveryPreview::default()));
+    }
+    let Some((code, row)) = find_usable(app, secret, None).await? else { return Ok(None) };
+    let (account, currency) = (Account::Customer(CustomerId(code.account)), row.currency);
+    let held = app.bank.ask(move |bank| {
+        (reserve(bank, &PublicKey(code.device)), available_balance(bank, account, currency))
+    });
+    let ((reserved_minor, back_by), balance_minor) = held.await?;
+    Ok(Some(RecoveryPreview {
+        currency: Some(currency.code()),
+        reserved_minor,
+        back_by,
+        back_on: back_by.map(|it| app.state.config.zone.day(it).to_string()),
+        is_all_reserved: reserved_minor > 0 && balance_minor == 0,
+    }))
+}
+
+/// Finds a code and its account, and checks that `newcomer` could use it. An unknown secret counts
+/// towards the lockout.
+async fn find_usable(
+    app: &Service,
+    secret: &[u8; INVITATION_BYTES],
+    newcomer: Option<PublicKey>,
+) -> Result<Option<(RecoveryCode, AccountRow)>, Problem> {
+    let (id, now) = (InvitationId::of(secret), app.clock.now());
+    let lockout = format!("recovery:{}", BASE32_NOPAD.encode(&secret[..LOCKOUT_PREFIX_BYTES]));
+    passwords::record_attempt_with(app, &lockout, now, "codes", "or visit your bank").await?;
+    let Some(code) = app.with_db(move |db| recovery_codes::find(db, &id)).await? else {
+        return Ok(None);
+    };
+    passwords::reset_attempts(app, &lockout).await?;
+    let row = find_open_account(app, CustomerId(code.account)).await?.ok_or_else(void)?;
+    check_usable(app, code, newcomer).await?;
+    Ok(Some((code, row)))
+}
+
 fn void() -> Problem {
     let detail = "this recovery code no longer works: use your newest one, or visit your bank";
     Problem::forbidden(detail).with_code(ErrorCode::RecoveryVoid)
@@ -149,7 +192,7 @@ pub async fn behind(
     let id = invitation.id;
     let code = app.with_db(move |db| recovery_codes::find(db, &id)).await?;
     if let Some(code) = code {
-        check_usable(app, code, invitation.currency, newcomer).await?;
+        check_usable(app, code, Some(newcomer)).await?;
     }
     Ok(code)
 }
@@ -157,14 +200,14 @@ pub async fn behind(
 async fn check_usable(
     app: &Service,
     code: RecoveryCode,
-    currency: Currency,
-    newcomer: PublicKey,
+    newcomer: Option<PublicKey>,
 ) -> Result<(), Problem> {
     let (account, device) = (CustomerId(code.account), PublicKey(code.device));
     let known = app.bank.ask(move |bank| {
         let position = |key: &PublicKey| bank.authors().get_index_of(key);
-        let devices = account_devices(bank, None, account, currency);
-        let is_later = |key: &PublicKey| *key != newcomer && position(key) > position(&device);
+        let devices = account_devices(bank, None, account);
+        let is_later =
+            |key: &PublicKey| Some(*key) != newcomer && position(key) > position(&device);
         let has_successor = devices.iter().any(|(key, _)| is_later(key));
         let author = bank.authors().get(&device)?;
         Some((author.freeze.map(|it| it.reason), author.proof.is_some(), has_successor))
@@ -200,7 +243,7 @@ async fn check_usable(
 }
 
 /// Blocks the old device, gives the enrolled new one its limit, and confirms it. Idempotent: the
-/// device repeats its request until it is confirmed.
+/// device repeats its request until it is confirmed. Its cover follows at its first contact.
 pub async fn complete(
     app: &Service,
     code: RecoveryCode,
@@ -209,7 +252,9 @@ pub async fn complete(
 ) -> Result<(), Problem> {
     let (id, now) = (invitation.id, app.clock.now());
     let (account, until) = (code.account, now + COOLING_OFF_SECONDS);
-    record(app, Fact::CoolingOff(CoolingOff { account, device: author.key.0, until })).await?;
+    let period = CoolingOff { account, device: author.key.0, until };
+    let replacement = Replacement { account, old: code.device, new: author.key.0 };
+    record_all(app, vec![Fact::CoolingOff(period), Fact::Replacement(replacement)]).await?;
     let old = PublicKey(code.device);
     let is_scored =
         !auto_limits::score_based(app, &load_limits(app, Some(vec![old])).await?).await?.is_empty();

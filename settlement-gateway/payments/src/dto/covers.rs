@@ -9,7 +9,7 @@ use utoipa::ToSchema;
 pub struct DeviceCover {
     /// The covered device's author ID.
     pub id: String,
-    /// `active`, or `withdrawn` if the ceiling is zero.
+    /// `active`, `withdrawn` if the ceiling is zero, or `stopped` if the device is frozen.
     pub status: String,
     /// When these terms were set or renewed.
     pub created_at: u64,

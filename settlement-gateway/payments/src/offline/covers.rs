@@ -1,5 +1,6 @@
 //! Shop cover: staff set it per device, verified merchants get the bank's default, and each device
-//! renews it and claims under it by mail, or when it asks for its account.
+//! renews it and claims under it by mail, or when it asks for its account. A device that joins by
+//! a recovery code takes over what is left of the old one's cover.
 
 use super::double_spends::name_of;
 use crate::accounts::trial_balance::saturating_i64;
@@ -15,16 +16,17 @@ use hundi_gateway_service::safety::durability::flush;
 use hundi_gateway_service::signing::with_keys;
 use hundi_gateway_service::{Service, account_ref, amount, parse_author};
 use hundi_gateway_storage::db::notes::shop_verified_at;
-use hundi_gateway_storage::db::villages;
+use hundi_gateway_storage::db::{recovery_codes, villages};
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::staff::Role::Reviewer;
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::bank::{Bank, HandleError};
-use hundi_journal::cover::Action;
+use hundi_journal::cover::{Action, DueCover};
 use hundi_ledger::cover::{CLAIMS_PER_REQUEST_MAX, CoverClaim, CoverTerms};
 use hundi_ledger::id::{AuthorId, PublicKey};
 use hundi_ledger::money::{Amount, Currency};
+use hundi_ledger::record::freeze::FreezeReason;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::sign;
 use serde::Deserialize;
@@ -151,20 +153,24 @@ async fn merchant_ceiling(
 pub async fn renew(app: &Service, key: PublicKey) -> Result<Option<u64>, Problem> {
     let number = move |bank: &Bank| bank.covers().get(&key).map(|it| it.number);
     let state = app.bank.ask(move |bank| {
-        let is_running = bank.fault().is_none();
-        let owner = bank.authors().get(&key).map(|it| (it.customer, it.currency));
-        (owner.filter(|_| is_running), number(bank))
+        let author = bank.authors().get(&key).filter(|it| it.freeze.is_none());
+        let owner = author.filter(|_| bank.fault().is_none()).map(|it| (it.customer, it.currency));
+        (owner, number(bank), owner.is_some_and(|it| has_stopped_cover(bank, it.0)))
     });
-    let (owner, held) = state.await?;
+    let (owner, held, may_inherit) = state.await?;
     let Some(owner) = owner.filter(|_| !app.clock.is_doubted()) else { return Ok(held) };
     let (default, now) = (merchant_ceiling(app, owner).await?, now(app));
-    if held.is_none() && default.is_zero() {
+    if held.is_none() && default.is_zero() && !may_inherit {
         return Ok(None);
     }
-    let village = app.with_db(move |db| villages::for_account(db, &owner.0)).await?;
+    let stored = app.with_db(move |db| {
+        let earlier = may_inherit.then(|| recovery_codes::predecessors(db, &key)).transpose()?;
+        Ok((villages::for_account(db, &owner.0)?, earlier.unwrap_or_default()))
+    });
+    let (village, earlier) = stored.await?;
     let has_courier = village.courier().is_some();
-    let due_cover = move |bank: &Bank| bank.due_cover(key, default, has_courier, now);
-    let due = app.bank.ask(due_cover).await?;
+    let due_cover = move |bank: &Bank| due_cover(bank, (key, &earlier), default, has_courier, now);
+    let due = app.bank.ask(due_cover.clone()).await?;
     if due.is_short {
         app.monitor.limits.count("guarantee_pool");
     }
@@ -177,6 +183,55 @@ pub async fn renew(app: &Service, key: PublicKey) -> Result<Option<u64>, Problem
         tracing::warn!(%error, "a shop's cover was not renewed");
     }
     Ok(app.bank.ask(number).await?)
+}
+
+fn has_stopped_cover(bank: &Bank, account: CustomerId) -> bool {
+    let mut devices = bank.customers().get(&account).into_iter().flat_map(|it| &it.authors);
+    devices.any(|key| bank.covers().contains_key(key) && is_frozen(bank, key))
+}
+
+fn is_frozen(bank: &Bank, key: &PublicKey) -> bool {
+    bank.authors().get(key).is_some_and(|it| it.freeze.is_some())
+}
+
+/// Like [`Bank::due_cover`], for a device that has replaced the `earlier` ones, newest first. It gets
+/// their terms, less what their claims have used: a recovery must not refill a ceiling.
+///
+/// Their covers stay in the worst case until their claim deadlines, so the pool must back both.
+fn due_cover(
+    bank: &Bank,
+    (device, earlier): (PublicKey, &[PublicKey]),
+    default: Amount,
+    has_courier: bool,
+    now: u32,
+) -> DueCover {
+    let covers = Vec::from_iter(earlier.iter().filter_map(|key| bank.covers().get(key)));
+    let used =
+        covers.iter().fold(Amount::ZERO, |sum, it| sum.add(it.used()).unwrap_or(Amount::MAX));
+    let rest = |ceiling: Amount, used| ceiling.sub(used).unwrap_or_default();
+    let Some(last) =
+        covers.first().filter(|it| it.is_custom && !bank.covers().contains_key(&device))
+    else {
+        return bank.due_cover(device, rest(default, used), has_courier, now);
+    };
+    // An older device may have claimed after `last` took over its cover.
+    let highest = covers.iter().map(|it| it.terms.ceiling).max().unwrap_or_default();
+    let ceiling = rest(last.terms.ceiling, last.used()).min(rest(highest, used));
+    let terms = CoverTerms::new(ceiling, Some(last.terms.per_payer), now);
+    let is_short = i128::from(ceiling.minor()) > bank.free_pool(last.currency).max(0);
+    let action = Action::SetCover { device, terms, is_custom: true };
+    DueCover { action: Some(action).filter(|_| !is_short), is_short }
+}
+
+/// Whether a frozen device may still claim, because a recovery code has replaced it. Only the last
+/// one may: a shop could otherwise collect a ceiling on each of a row of devices.
+pub async fn may_claim_when_frozen(app: &Service, key: PublicKey) -> Result<bool, Problem> {
+    let owner = app.bank.ask(move |bank| {
+        let author = bank.authors().get(&key).filter(|it| it.proof.is_none())?;
+        (author.freeze?.reason == FreezeReason::Lost).then_some(author.customer)
+    });
+    let Some(account) = owner.await? else { return Ok(false) };
+    app.with_db(move |db| recovery_codes::is_last_replaced(db, &account, &key)).await
 }
 
 /// Pays an authenticated device's claims, and returns the answers with the cover that includes them.
@@ -235,9 +290,14 @@ pub async fn sign_cover(app: &Service, key: PublicKey) -> Result<Option<Vec<u8>>
 
 fn render(bank: &Bank, key: &PublicKey) -> Option<DeviceCover> {
     let cover = bank.covers().get(key)?;
+    let status = match (cover.terms.ceiling.is_zero(), is_frozen(bank, key)) {
+        (true, _) => "withdrawn",
+        (false, true) => "stopped",
+        (false, false) => "active",
+    };
     Some(DeviceCover {
         id: AuthorId { bank: bank.number(), key: *key }.to_string(),
-        status: if cover.terms.ceiling.is_zero() { "withdrawn" } else { "active" }.to_owned(),
+        status: status.to_owned(),
         created_at: cover.terms.accept_until.saturating_sub(CoverTerms::ACCEPT_SECONDS).into(),
         account: bank.authors().get(key).map(|it| it.customer.to_string()),
         name: None,

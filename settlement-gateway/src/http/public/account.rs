@@ -95,6 +95,19 @@ pub(super) async fn authenticate_enrolled(
     public: &PublicListener,
     signed_query: &SignedQuery,
 ) -> Result<(AuthorId, CustomerId), Problem> {
+    match identify_signer(public, signed_query).await? {
+        (author, customer, false) => Ok((author, customer)),
+        (_, _, true) => Err(Problem::forbidden(
+            "this phone was reported lost or blocked by the bank: visit your bank",
+        )),
+    }
+}
+
+/// Returns the enrolled device that has signed a fresh request, its owner, and whether it is blocked.
+async fn identify_signer(
+    public: &PublicListener,
+    signed_query: &SignedQuery,
+) -> Result<(AuthorId, CustomerId, bool), Problem> {
     let author: AuthorId = parse(&signed_query.author, "author")?;
     let signature: Signature = parse(&signed_query.signature, "signature")?;
     let what = signed_query.about.as_deref().unwrap_or_default();
@@ -118,14 +131,9 @@ pub(super) async fn authenticate_enrolled(
     if stored.is_some() && !is_owners {
         supervised::check_not_delegate_key(&public.app, author.key).await?;
     }
-    match stored {
-        Some((customer, false)) => Ok((author, customer)),
-        Some((_, true)) => Err(Problem::new(
-            StatusCode::FORBIDDEN,
-            "this phone was reported lost or blocked by the bank: visit your bank",
-        )),
-        None => Err(unknown("this phone is not registered with the bank")),
-    }
+    let (customer, is_frozen) =
+        stored.ok_or_else(|| unknown("this phone is not registered with the bank"))?;
+    Ok((author, customer, is_frozen))
 }
 
 /// Authenticates a device's binary upload and returns the customer ID. The `hundi-question` header
@@ -269,7 +277,10 @@ pub(super) async fn cover(
     State(public): PublicState,
     Body(signed_query): Body<SignedQuery>,
 ) -> Result<Json<CoverResponse>, Problem> {
-    let (author, _) = authenticate_device(&public, &signed_query).await?;
+    let (author, _, is_frozen) = identify_signer(&public, &signed_query).await?;
+    if !(is_frozen && covers::may_claim_when_frozen(&public.app, author.key).await?) {
+        authenticate_device(&public, &signed_query).await?;
+    }
     let query = serde_json::from_str(signed_query.about.as_deref().unwrap_or("{}"));
     covers::exchange(&public.app, author.key, query.map_err(Problem::input)?).await.map(Json)
 }
@@ -461,7 +472,7 @@ async fn account_response(
         (
             balance,
             cleared::pending_minor(bank, customer, currency),
-            devices::account_devices(bank, Some(author), customer, currency),
+            devices::account_devices(bank, Some(author), customer),
             MovementSnapshot::read(bank, customer, currency),
         )
     });

@@ -8,8 +8,7 @@ use super::PublicState;
 use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderMap, header};
-use data_encoding::BASE32_NOPAD;
-use hundi_api::phone_wallet::{Join, Joined};
+use hundi_api::phone_wallet::{Join, JoinPreview, Joined, RecoveryPreview};
 use hundi_gateway_operations::customers::recovery_codes;
 use hundi_gateway_payments::mandates::offline;
 use hundi_gateway_payments::offline::grants;
@@ -22,8 +21,9 @@ use hundi_gateway_storage::journal::AccountRow;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_journal::input::Input;
 use hundi_ledger::id::{AuthorId, SealingKey, Signature};
-use hundi_ledger::join::{INVITATION_BYTES, JoiningDevice};
+use hundi_ledger::join::JoiningDevice;
 use hundi_node::duration::in_words;
+use hundi_node::parse_invitation;
 
 pub(super) async fn join(
     State(public): PublicState,
@@ -31,13 +31,7 @@ pub(super) async fn join(
     Body(body): Body<Join>,
 ) -> Result<Json<Joined>, Problem> {
     let app = &public.app;
-    let secret = BASE32_NOPAD.decode(body.invitation.trim().to_ascii_uppercase().as_bytes());
-    let secret: Option<[u8; INVITATION_BYTES]> = secret.ok().and_then(|it| it.try_into().ok());
-    let unknown = || {
-        let detail = "this invitation is not valid at this bank: ask the bank for a new one";
-        Problem::not_found(detail).with_code(ErrorCode::NoInvitation)
-    };
-    let invitation = secret.ok_or_else(unknown)?;
+    let invitation = parse_invitation(&body.invitation).map_err(|_| unknown())?;
     let author: AuthorId = parse(&body.author, "author")?;
     let sealing: SealingKey = parse(&body.sealing_key, "sealing key")?;
     let signature: Signature = parse(&body.signature, "signature")?;
@@ -100,6 +94,20 @@ pub(super) async fn join(
         recovery_codes::complete(app, code, &stored, author).await?;
     }
     Ok(Json(Joined { confirmed: stored.confirmed.is_some() || recovery_code.is_some() }))
+}
+
+/// Tells the holder of a recovery code what stays set aside, before the code is used.
+pub(super) async fn preview(
+    State(public): PublicState,
+    Body(body): Body<JoinPreview>,
+) -> Result<Json<RecoveryPreview>, Problem> {
+    let secret = parse_invitation(&body.invitation).map_err(|_| unknown())?;
+    recovery_codes::preview(&public.app, &secret).await?.map(Json).ok_or_else(unknown)
+}
+
+fn unknown() -> Problem {
+    let detail = "this invitation or recovery code is not valid at this bank: check it, or ask the bank for a new invitation";
+    Problem::not_found(detail).with_code(ErrorCode::NoInvitation)
 }
 
 /// Infers the device type from `User-Agent`, to help customers tell their devices apart. Returns an
