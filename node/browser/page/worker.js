@@ -285,15 +285,22 @@ async function askDevice(path, body) {
   return { answer: reply.answer, refused: reply.refused };
 }
 
+let closing;
+
 async function answer({ path, body }, patience) {
-  if (path === "/v1/phone") return { answer: { ...phone(), trips: (courier?.trips() ?? []).filter((it) => carries && lines.has(it.box)) } };
+  if (path === "/v1/phone") {
+    const status = phone();
+    // A stopped phone can never spend its limit. Once that is closed, the bank returns the money.
+    if (status.frozen) closing ??= askDevice("/v1/close", {});
+    return { answer: { ...status, trips: (courier?.trips() ?? []).filter((it) => carries && lines.has(it.box)) } };
+  }
   if (path === "/v1/clock/reset") return { answer: resetClock().answer };
   if (path === "/v1/boxes") {
     carries = body.carries;
     if (carries) courier ??= await import("/page/courier.js").catch(() => {});
     return { answer: callBoxes(body.boxes) };
   }
-  if (path === "/v1/bank") return { answer: await askBank(path) };
+  if (path === "/v1/bank" || path === "/v1/join/preview") return { answer: await askBank(path, body) };
   if (path.startsWith("/v1/account") || path === "/v1/logins/device" || path === "/v1/counter") {
     if (isClockStale) syncClock();
     const { answer, refused } = tell({ ask: { path: "/v1/bank/request", body: { path, body } } });

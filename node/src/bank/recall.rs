@@ -1,9 +1,11 @@
 //! Recalls that the owner has requested at the bank: the device returns its unspent offline money
-//! by paying itself. The bank announces them in the list of payment requests.
+//! by paying itself. The bank announces them in the list of payment requests. A stopped device
+//! returns the money by closing its limit.
 
 use super::{BankLink, POLL_INTERVAL};
 use crate::daemon::{Daemon, Stopped};
 use hundi_api::Problem;
+use hundi_engine::ask;
 use hundi_service::app::requested_recall;
 use serde_json::Value;
 use std::sync::{PoisonError, Weak};
@@ -36,10 +38,25 @@ async fn return_unspent(daemon: &Daemon, grants: Value) -> Result<(), Stopped> {
     Ok(())
 }
 
+/// Closes the limit of a frozen device, which can never spend it. The bank then need not wait for the
+/// claim deadline, because the entry says what the device has spent.
+async fn close_if_frozen(daemon: &Daemon) -> Result<(), Stopped> {
+    let is_frozen = daemon.ask(|engine, _| {
+        let replica = engine.replica();
+        engine.own_author().is_some_and(|it| replica.is_frozen(&it) && !replica.is_proven(&it))
+    });
+    if is_frozen.await? {
+        // It fails once nothing is left to close.
+        _ = daemon.command(ask::Close).await?;
+    }
+    Ok(())
+}
+
 /// Background task: checks for a recall on each connection to the bank, and while it lasts. Skips
 /// the brief connections of a device that saves mobile data, whose cost a check would double.
 pub(super) async fn poll(weak: Weak<BankLink>) {
     while let Some(link) = weak.upgrade() {
+        _ = close_if_frozen(&link.daemon).await;
         if is_due(&link)
             && let Err(refused) = fetch_requests(&link, &Value::Null).await
         {

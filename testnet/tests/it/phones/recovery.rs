@@ -6,6 +6,7 @@ use super::{paste, pay, request_payment, save_screenshot};
 use crate::accessibility::AxeChecker;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::test_bank::{Counter, PHONE};
+use serde_json::{Value, json};
 
 /// Makes a code on the recovery screen, and returns it with the wallet's address.
 pub(super) fn make_code(phone: &Window<'_>) -> (String, String) {
@@ -41,20 +42,23 @@ fn customer_replaces_wiped_wallet_without_staff() {
     paste(&new, &mistyped);
     ["हिन्दी", "English"].into_iter().for_each(|it| new.press(it).unwrap());
     new.sees("Replace your wallet").unwrap();
-    new.press("Join to sell").unwrap();
     new.sees("Check each letter").unwrap();
     paste(&new, &code.replace('O', "0").replace('I', "1").replace('-', " ").to_lowercase());
     new.sees("Your earlier phone will be stopped for good").unwrap();
+    new.sees("₹1,000 is set aside on your earlier phone").unwrap();
+    new.sees("For two days").unwrap();
     axe.assert_accessible(&new, "replace");
     save_screenshot(&new, "recovery-replace");
+    old.go("about:blank").unwrap();
     new.press("Join to sell").unwrap();
     new.sees("you can pay only your offline limit").unwrap();
     new.sees("₹1,000 until").unwrap();
+    new.sees("Your earlier phone had ₹1,000 set aside. What is unspent returns by").unwrap();
+    save_screenshot(&new, "recovery-cards");
+    old.go(&origin).unwrap();
     old.sees("This phone is stopped").unwrap();
     old.press("Get paid").unwrap();
     old.sees("Sell on your new phone").unwrap();
-    new.sees("Your earlier phone had ₹1,000 set aside. What is unspent returns by").unwrap();
-    save_screenshot(&new, "recovery-cards");
     pay_wall(&shop, &wall, 15);
     shop.press("Done").unwrap();
     new.until(|| Ok(shows(&new, ".got.green")), "the payment to the old wall code").unwrap();
@@ -74,6 +78,62 @@ fn customer_replaces_wiped_wallet_without_staff() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
+fn small_customer_reads_her_wait_and_the_old_phone_ends_it() {
+    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let terms = json!({ "name": "Asha", "limit_minor": 35_800, "fund_minor": 35_800 });
+    let invited: Value = bank.client().post("/v1/invitations", &terms).unwrap();
+    let old = driver.open(PHONE, false).unwrap();
+    old.go(invited["url"].as_str().unwrap()).unwrap();
+    bank.confirm(&old, |_| ()).unwrap();
+    old.sees("₹358 until").unwrap();
+    ["More", "Recovery code"].into_iter().for_each(|it| old.press(it).unwrap());
+    let (code, origin) = make_code(&old);
+    old.go("about:blank").unwrap();
+
+    let new = driver.open(PHONE, true).unwrap();
+    new.go(&format!("{origin}/#join={code}")).unwrap();
+    new.sees("₹358 is set aside on your earlier phone. What it has not spent returns by").unwrap();
+    new.sees("That is all your money").unwrap();
+    new.press("हिन्दी").unwrap();
+    new.sees("आपका सारा पैसा यही है").unwrap();
+    save_screenshot(&new, "recovery-all-reserved");
+    ["English", "Join to pay"].into_iter().for_each(|it| new.press(it).unwrap());
+    new.sees("Your earlier phone had ₹358 set aside").unwrap();
+    let speaks_of_limit = "return document.body.innerText.includes('only your offline limit')";
+    assert_eq!(new.run(speaks_of_limit).unwrap(), false);
+    save_screenshot(&new, "recovery-waiting");
+
+    old.go(&origin).unwrap();
+    new.sees("₹358 until").unwrap();
+}
+
+#[test]
+#[ignore = "browser: needs chromium, page"]
+fn shop_refunds_a_sale_of_its_lost_phone() {
+    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let [old, asha] = ["Ravi", "Asha"].map(|name| bank.welcome(&driver, name, false).unwrap());
+    pay_wall(&asha, &wall_link(&old), 15);
+    asha.sees("●●●").unwrap();
+    let limits: Value = bank.client().get("/v1/limits").unwrap();
+    let lost = limits["limits"].as_array().unwrap().iter().find(|it| it["name"] == "Ravi").unwrap();
+    let freeze = json!({ "author": lost["author"], "reason": "lost" });
+    bank.client().post::<Value>("/v1/freezes", &freeze).unwrap();
+    let terms = json!({ "account": lost["account"], "limit_minor": 50_000 });
+    let invited: Value = bank.client().post("/v1/invitations", &terms).unwrap();
+    let new = driver.open(PHONE, true).unwrap();
+    new.go(invited["url"].as_str().unwrap()).unwrap();
+    bank.confirm(&new, |_| ()).unwrap();
+    for button in ["All payments", "₹15", "Give it back", "Give ₹15 back"] {
+        new.press(button).unwrap();
+    }
+    new.sees("●●●").unwrap();
+    save_screenshot(&new, "recovery-refund");
+    asha.press("Done").unwrap();
+    asha.sees("₹5,000").unwrap();
+}
+
+#[test]
+#[ignore = "browser: needs chromium, page"]
 fn wallet_says_when_the_browser_has_deleted_its_files() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let phone = bank.welcome(&driver, "Asha", false).unwrap();
@@ -84,7 +144,7 @@ fn wallet_says_when_the_browser_has_deleted_its_files() {
     let origin = format!("http://{}", bank.people().unwrap());
     phone.go(&format!("{origin}/page/third-party-notices.txt")).unwrap();
     phone.sees("automerge 0.").unwrap();
-    let files = serde_json::json!({ "origin": origin, "storageTypes": "file_systems" });
+    let files = json!({ "origin": origin, "storageTypes": "file_systems" });
     phone.command("Storage.clearDataForOrigin", &files).unwrap();
     phone.go(&origin).unwrap();
     phone.sees("This phone has lost your wallet").unwrap();

@@ -1,6 +1,7 @@
 //! Tests of shop cover on the real programs.
 
 use super::{User, client, column};
+use hundi_kit::Program;
 use hundi_town::town::expect::wait_until;
 use hundi_town::town::paths::Binaries;
 use hundi_town::town::world::own_address;
@@ -66,4 +67,59 @@ fn connected_phone_hears_of_new_cover_and_a_wage_without_asking() {
         let read = || Ok(client(asha).get::<Value>(path)?[field].take());
         assert_eq!(wait_until(read, |it| *it == expected).unwrap().1, expected);
     }
+}
+
+#[test]
+fn recovered_shop_keeps_its_cover_its_claims_and_its_refunds() {
+    let user = User::new();
+    std::fs::write(user.0.path().join("net.toml"), SCENARIO).unwrap();
+    let up = user.up("net.toml");
+    let (bank, old) = (client(&up.ready["banks"][0]), &up.ready["phones"][2]);
+    let pool = json!({ "kind": "provision", "currency": "INR", "amount_minor": 200_000 });
+    bank.post::<Value>("/v1/operations", &pool).unwrap();
+    let about = json!({ "about": "new-recovery-code" });
+    user.run("online sita");
+    let made: Value = client(old).post("/v1/account/recovery", &about).unwrap();
+    user.run("advance 4d");
+    ["online asha", "wait --timeout 600", "offline asha", "offline sita"]
+        .into_iter()
+        .for_each(|it| drop(user.run(it)));
+    user.run("clone asha --name copy");
+    user.run("pay asha ravi 500");
+    assert_eq!(user.run("pay copy sita 500")["guaranteed"], true);
+    let sale = client(old).get::<Value>("/v1/wallet/payments").unwrap()["payments"][0]["id"].take();
+    user.run("stop asha copy sita");
+    user.run("online ravi");
+
+    let hundi = Binaries::find().unwrap().hundi.display().to_string();
+    let new = |args: &str| user.command(&hundi, &format!("--dir new --json {args}"));
+    let (url, code) = (&up.ready["banks"][0]["public_url"], made["code"].as_str().unwrap());
+    let link = format!("{}/#join={code}", url.as_str().unwrap());
+    let preview = super::succeed(new(&format!("join {link} --dry-run")));
+    assert!(preview["recovery"]["reserved_minor"].as_u64() > Some(0), "{preview}");
+    super::succeed(new(&format!("join {link}")));
+    let _daemon = Program::start(&mut new("run --listen 127.0.0.1:0 --no-mdns")).unwrap();
+    let eventually = |args: &str, is_right: &dyn Fn(&Value) -> bool| {
+        let read = || Ok(serde_json::from_slice(&new(args).output()?.stdout).unwrap_or_default());
+        let last: Value = wait_until(read, is_right).unwrap().1;
+        assert!(is_right(&last), "{args}: {last}");
+    };
+    eventually("cover", &|it| it["active"] == true && it["ceiling_minor"] == 200_000);
+
+    // The old phone turns up. It claims its guaranteed sale, and closes its limit.
+    user.run("start sita");
+    user.run("online sita");
+    eventually("account", &|it| {
+        let mut devices = it["devices"].as_array().into_iter().flatten();
+        devices.any(|it| it["frozen"] == true && it["reserved_minor"] == 0)
+    });
+    let sale = sale.as_str().unwrap();
+    let status = || Ok(bank.get::<Value>(&format!("/v1/payments/{sale}")).unwrap_or_default());
+    let paid = wait_until(status, |it| it["status"] == "succeeded").unwrap().1;
+    assert_eq!(paid["status"], "succeeded", "{paid}");
+
+    user.run("advance 2d");
+    eventually(&format!("refund {sale} 120"), &|it| it["payment"]["refund_of"] == sale);
+    let read: Value = bank.get(&format!("/v1/payments/{sale}")).unwrap();
+    assert_eq!(read["returned_minor"], 12_000);
 }
