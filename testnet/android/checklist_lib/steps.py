@@ -191,6 +191,7 @@ STEPS: list[tuple[str, str, Callable[[Checklist], str | None] | None]] = [
     ("5", "Pay by code without Bluetooth", Checklist.pay_by_code),
     ("6", "Pay by Wi-Fi alone", Checklist.pay_by_wifi),
     ("6a", "Pay on a Wi-Fi network that has no internet", None),
+    ("6b", "Pay on the payee's own hotspot", None),
     ("7", "Restart, and settle without opening the app", Checklist.restart),
     ("8", "Pay by touch (NFC), with a fingerprint or PIN", None),
     ("9", "A voucher blocks screenshots", Checklist.protect_voucher),

@@ -38,6 +38,7 @@ SETTINGS: dict[str, Any] = {
     "just_booted": False,  # Whether Android permits a foreground service because of a boot or an update.
     "wifi": "online",  # See Connectivity.java.
     "cellular": False,
+    "tethered": "",  # The interface on which the phone shares its connection.
     "portal_down": False,
     "bluetooth_on": True,
     "location_on": True,

@@ -112,6 +112,14 @@ class FullDisk(AppCase):
 
 
 class Networks(AppCase):
+    def test_own_hotspot_counts_as_wifi_but_usb_tethering_does_not(self) -> None:
+        ravi = self.customer()
+        ravi.set(wifi="none", cellular=True)
+        for interface, is_wifi in ("swlan0", True), ("rndis0", False), ("ap_br_wlan2", True), ("", False):
+            ravi.set(tethered=interface)
+            ravi.await_seen("multicast", is_wifi)
+            ravi.await_problems(*([] if is_wifi else ["wifi-off"]))
+
     def test_the_bank_is_reached_beside_a_wifi_without_internet(self) -> None:
         ravi = self.customer()
         ravi.set(wifi="offline", cellular=True)

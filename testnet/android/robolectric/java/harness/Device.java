@@ -21,6 +21,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.Security;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
@@ -109,6 +110,11 @@ public final class Device {
                 app().getContentResolver(), android.provider.Settings.Global.BOOT_COUNT, next.getInt("boot"));
         app().sendStickyBroadcast(
                 new Intent(Intent.ACTION_BATTERY_CHANGED).putExtra(BatteryManager.EXTRA_PLUGGED, is("charging") ? 1 : 0));
+        if (!before.optString("tethered").equals(text("tethered"))) {
+            ArrayList<String> tethered = new ArrayList<>(text("tethered").isEmpty() ? List.of() : List.of(text("tethered")));
+            app().sendStickyBroadcast(
+                    new Intent("android.net.conn.TETHER_STATE_CHANGED").putStringArrayListExtra("tetherArray", tethered));
+        }
         for (String name : List.of("bluetooth_on", "location_on", "room", "l2cap")) {
             Settings.set(name, text(name));
         }

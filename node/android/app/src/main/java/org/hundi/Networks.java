@@ -9,13 +9,20 @@ import android.net.NetworkRequest;
 import android.net.wifi.WifiManager;
 import android.os.Handler;
 import android.util.Log;
+import java.util.List;
+import java.util.regex.Pattern;
 import org.json.JSONObject;
 
 /** Tracks the default network, Wi-Fi with or without internet, the hotspot, and mobile data on request. */
 final class Networks {
-    /** A sticky broadcast. The SDK names neither it nor its state, and has no other way to see the phone's own hotspot. */
-    static final String HOTSPOT_CHANGED = "android.net.wifi.WIFI_AP_STATE_CHANGED";
-    private static final int HOTSPOT_ENABLED = 13;
+    /**
+     * A sticky broadcast that needs no permission, unlike Wi-Fi's own since Android 12L. The public SDK names neither it nor
+     * its list of tethered interfaces.
+     */
+    static final String HOTSPOT_CHANGED = "android.net.conn.TETHER_STATE_CHANGED";
+    private static final String TETHERED_INTERFACES = "tetherArray";
+    /** USB, Bluetooth, Ethernet and virtual machines. Makers name the hotspot's interface freely: wlan1, swlan0, ap0. */
+    private static final Pattern NOT_WIFI = Pattern.compile("usb|rndis|ncm|bt-pan|bnep|eth|avf");
 
     private final App app;
     private final Handler handler;
@@ -93,7 +100,8 @@ final class Networks {
 
     private boolean hasHotspot() {
         Intent state = app.registerReceiver(null, new IntentFilter(HOTSPOT_CHANGED));
-        return state != null && state.getIntExtra(WifiManager.EXTRA_WIFI_STATE, 0) == HOTSPOT_ENABLED;
+        List<String> tethered = state == null ? null : state.getStringArrayListExtra(TETHERED_INTERFACES);
+        return tethered != null && tethered.stream().anyMatch(name -> !NOT_WIFI.matcher(name).lookingAt());
     }
 
     private void bind(Network network) {
