@@ -52,24 +52,24 @@ function useMicrophone(onFrame) {
 }
 
 /**
- * Plays while the component is shown, anew for each `attempt`. Returns whether it has finished.
- * @type {(message: Message | null, isAloud: boolean, passes: number, attempt: number) => boolean}
+ * Plays while the component is shown, anew for each `attempt`. Returns whether it is `playing`, has `played` or has `failed`.
+ * @type {(message: Message | null, isAloud: boolean, passes: number, attempt: number) => string}
  */
 function useLoudspeaker(message, isAloud, passes, attempt) {
-  const [[finished, setFinished], isVisible] = [useState(-1), useIsVisible()];
+  const [[last, setLast], isVisible] = [useState({ attempt, state: "playing" }), useIsVisible()];
   useEffect(() => {
     if (!message || !isVisible) return;
     const leaving = new AbortController();
-    const finish = () => leaving.signal.aborted || setFinished(attempt);
-    setFinished(-1);
-    framesOf(message).then((frames) => play(frames, { isAloud, passes, signal: leaving.signal })).then(finish, finish);
+    const report = (/** @type {string} */ state) => leaving.signal.aborted || setLast({ attempt, state });
+    report("playing");
+    framesOf(message).then((frames) => play(frames, { isAloud, passes, signal: leaving.signal })).then(() => report("played"), () => report("failed"));
     return () => leaving.abort();
   }, [Boolean(message), isVisible, attempt]);
-  return finished === attempt;
+  return last.attempt === attempt ? last.state : "playing";
 }
 
 /** @param {any} props The shop's side. */
-export function HearVoucher({ own, balance, isForSale, go }) {
+export function HearVoucher({ own, balance, go }) {
   const [{ isAloud, attempt }, setPlaying] = useState({ isAloud: false, attempt: 0 });
   const [[digits, setDigits], [progress, setProgress], [problem, setProblem]] = [useState(""), useState(""), useState("")];
   const isTaking = useRef(false);
@@ -80,18 +80,18 @@ export function HearVoucher({ own, balance, isForSale, go }) {
     setProgress(say("sound-progress", { heard, count }));
     if (!bytes) return;
     isTaking.current = true;
-    takeScanned(claimOf(bytes, author), { own, balance, go, isForSale }).catch((refused) => {
+    takeScanned(claimOf(bytes, author), { own, balance, go }).catch((refused) => {
       // The payee is not sent, so a claim for another shop fails as a wrong signature.
       setProblem(refused.code === "voucher-forged" ? say("sound-other-shop") : refused.message);
       isTaking.current = false;
     });
   });
-  useLoudspeaker(microphone === "on" ? { kind: isAloud ? SHOP_ALOUD : SHOP, bytes: greeting } : null, isAloud, GREETING_PASSES, attempt);
+  const loudspeaker = useLoudspeaker(microphone === "on" ? { kind: isAloud ? SHOP_ALOUD : SHOP, bytes: greeting } : null, isAloud, GREETING_PASSES, attempt);
   const again = (/** @type {boolean} */ isAloud) => () => setPlaying({ isAloud, attempt: attempt + 1 });
   return html`<section class="screen"><${Bar} title=${say("sound-take")} />
     <div class="middle">${microphone === "on" && html`<p>${say("sound-shop-how")}</p><${Sum} kind="digits" text=${digits} /><p class="soft small">${say("sound-shop-digits")}</p>
         <p class="lead" role="status">${progress || say("sound-listening")}</p>`}
-      <${Problem} text=${microphone === "failed" ? say("sound-no-microphone") : problem} /></div>
+      <${Problem} text=${microphone === "failed" ? say("sound-no-microphone") : problem || (loudspeaker === "failed" && say("sound-no-loudspeaker"))} /></div>
     ${microphone === "on" && !isAloud && html`<div class="links"><button class="text" onClick=${again(true)}>${say("sound-aloud")}</button></div>`}
     <${Dock}><${Back} go=${go} />
       ${microphone === "on" ? html`<button class="do" onClick=${again(isAloud)}><${Icon} name="say" />${say("sound-again")}</button>` : html`<${Gap} />`}</${Dock}></section>`;
@@ -115,18 +115,18 @@ function HearShop({ onShop, go }) {
 function PlayClaim({ signed, startsAloud, go }) {
   const [{ isAloud, attempt }, setPlaying] = useState({ isAloud: startsAloud, attempt: 0 });
   useEffect(platform.keepAwake ?? stayLit, []);
-  const hasFinished = useLoudspeaker({ kind: CLAIM, bytes: claimBytes(signed.code) }, isAloud, CLAIM_PASSES, attempt);
+  const loudspeaker = useLoudspeaker({ kind: CLAIM, bytes: claimBytes(signed.code) }, isAloud, CLAIM_PASSES, attempt);
   const again = (/** @type {boolean} */ isAloud) => () => setPlaying({ isAloud, attempt: attempt + 1 });
-  return html`<div class="middle"><p class="name" role="status">${say(hasFinished ? "sound-played" : "sound-playing")}</p><p>${say("to", signed)}</p>
-      <p class="soft">${say("sound-playing-why")}</p></div>
+  return html`<div class="middle"><p class="name" role="status">${say({ playing: "sound-playing", played: "sound-played", failed: "sound-failed" }[loudspeaker])}</p><p>${say("to", signed)}</p>
+      ${loudspeaker === "failed" ? html`<${Problem} text=${say("sound-no-loudspeaker")} />` : html`<p class="soft">${say("sound-playing-why")}</p>`}</div>
     ${!isAloud && html`<div class="links"><button class="text" onClick=${again(true)}>${say("sound-aloud")}</button></div>`}
     <${Dock}><button class="or" onClick=${again(isAloud)}>${say("sound-again")}</button><${Back} kind="do" go=${go} to="Vouchers" text=${say("done")} /></${Dock}>`;
 }
 
 /** @param {any} props The payer's side. */
-export function PlayVoucher({ sheet, own, go }) {
+export function PlayVoucher({ sheet, go }) {
   const [[shop, setShop], [problem, setProblem], [signed, setSigned]] = [useState(null), useState(""), useState(() => signedOf(sheet))];
-  const sign = () => signOver(sheet, own, shop.payee, say("sound-shop-name", shop)).then(() => setSigned(signedOf(sheet)), ({ message }) => setProblem(message));
+  const sign = () => signOver(sheet, shop.payee, say("sound-shop-name", shop)).then(() => setSigned(signedOf(sheet)), ({ message }) => setProblem(message));
   const confirmation = () => html`<div class="middle"><p class="name">${say("sound-compare")}</p><${Sum} kind="digits" text=${shop.digits} />
       <p class="soft">${say(sheet.bound_to ? "voucher-sign-why" : "sound-unbound-why")}</p><${Problem} text=${problem} /></div>
     <${Dock}><button class="or" onClick=${() => { setShop(null); setProblem(""); }}>${say("sound-differs")}</button>

@@ -9,11 +9,15 @@ const SPEEDS = ["FASTEST", "FAST"];
 const VOLUME = 80;
 /** Silence after each frame, in which its echo dies away, in seconds. */
 const GAP_S = 0.1;
+/** ggwave's own rate, in hertz. It fails at some devices' rates, such as 192 kHz, so the browser resamples. */
+const SAMPLE_RATE = 48_000;
 /** The browser's speech processing would remove the tones. */
 const RAW = { echoCancellation: false, noiseSuppression: false, autoGainControl: false };
 
 /** @type {any} */
 let ggwave;
+/** @type {AbortSignal | undefined} Ends the latest use of the microphone. */
+let listening;
 
 /** @type {(isAloud: boolean, speed: string) => unknown} */
 const protocol = (isAloud, speed) => ggwave.ProtocolId[`GGWAVE_PROTOCOL_${isAloud ? "AUDIBLE" : "ULTRASOUND"}_${speed}`];
@@ -27,9 +31,35 @@ export async function loadModem() {
   for (const [name, id] of Object.entries(ggwave.ProtocolId)) if (name.startsWith("GGWAVE")) ggwave.rxToggleProtocol(id, Number(used.includes(id)));
 }
 
-/** @param {AbortSignal} signal Opens an audio context and a modem at its sample rate, until the signal. */
-function open(signal) {
-  const context = new AudioContext();
+/** @param {MediaStream} [microphone] */
+function createContext(microphone) {
+  const context = new AudioContext({ sampleRate: SAMPLE_RATE });
+  try {
+    if (microphone) context.createMediaStreamSource(microphone);
+    return context;
+  } catch {
+    // Older Firefox cannot resample a microphone.
+    context.close();
+    return new AudioContext();
+  }
+}
+
+/** @param {AbortSignal} signal Keeps an iPhone's silent switch from muting the page, until the signal. */
+function requestPlayback(signal) {
+  const { audioSession } = /** @type {{ audioSession?: { type: string } }} */ (navigator);
+  // A playback session would end the recording, whose own session already ignores the switch.
+  if (!audioSession || listening?.aborted === false) return;
+  audioSession.type = "playback";
+  signal.addEventListener("abort", () => { audioSession.type = "auto"; });
+}
+
+/**
+ * Opens an audio context and a modem at its sample rate, until the signal.
+ * @param {AbortSignal} signal
+ * @param {MediaStream} [microphone]
+ */
+function open(signal, microphone) {
+  const context = createContext(microphone);
   context.resume().catch(() => {});
   const rates = { sampleRateInp: context.sampleRate, sampleRateOut: context.sampleRate };
   const modem = ggwave.init({ ...ggwave.getDefaultParameters(), ...rates, payloadLength: FRAME_BYTES });
@@ -47,6 +77,7 @@ function open(signal) {
  */
 export async function play(frames, { isAloud, passes, signal }) {
   if (signal.aborted) return;
+  requestPlayback(signal);
   const { context, modem } = open(signal);
   for (let pass = 0; pass < passes && !signal.aborted; pass++) {
     const speed = protocol(isAloud, SPEEDS[Math.min(pass, 1)]);
@@ -66,11 +97,12 @@ export async function play(frames, { isAloud, passes, signal }) {
  * @param {AbortSignal} signal
  */
 export async function listen(heard, signal) {
+  listening = signal;
   const stream = await navigator.mediaDevices.getUserMedia({ audio: RAW });
   const release = () => stream.getTracks().forEach((track) => track.stop());
   if (signal.aborted) return release();
   signal.addEventListener("abort", release);
-  const { context, modem } = open(signal);
+  const { context, modem } = open(signal, stream);
   await context.audioWorklet.addModule("/page/features/sound/capture.js");
   if (signal.aborted) return;
   const capture = new AudioWorkletNode(context, "capture");

@@ -3,9 +3,18 @@
 const { start } = AudioBufferSourceNode.prototype;
 window.played = [];
 AudioBufferSourceNode.prototype.start = function (...options) {
+  if (window.isLoudspeakerBroken) throw new DOMException("no output device", "InvalidStateError");
   window.played.push(this.buffer);
   start.apply(this, options);
 };
+
+// An output device at a rate that ggwave cannot use, and Safari's audio session.
+window.AudioContext = class extends AudioContext {
+  constructor(options) {
+    super({ sampleRate: 192_000, ...options });
+  }
+};
+Object.defineProperty(navigator, "audioSession", { value: { type: "auto" } });
 
 /** Returns a WAV file, in Base64, of the first two passes, with 12 echoes within 190 ms and white noise as strong as the signal. */
 window.inRoom = (seed) => {

@@ -56,6 +56,10 @@ impl<'d> Phone<'d> {
         self.window.run("return document.querySelector('.digits').textContent").unwrap().to_string()
     }
 
+    fn audio_session(&self) -> serde_json::Value {
+        self.window.run("return navigator.audioSession.type").unwrap()
+    }
+
     fn make_voucher(&self, rupees: &str, is_bound: bool) {
         self.tap(&["Make a voucher"]);
         self.window.write("input.large", rupees).unwrap();
@@ -101,6 +105,15 @@ fn vouchers_pay_by_sound_offline_and_recording_pays_nobody_else() {
     ravi.play("By sound");
     look(&ravi.window, "sound-shop");
     asha.pay(&ravi, "₹40", look);
+    // A playback session would end the shop's recording.
+    assert_eq!([asha.audio_session(), ravi.audio_session()], ["playback", "auto"]);
+
+    asha.window.run("window.isLoudspeakerBroken = true").unwrap();
+    asha.tap(&["Play again"]);
+    asha.window.sees("The voucher was not played").unwrap();
+    look(&asha.window, "sound-failed");
+    asha.window.run("window.isLoudspeakerBroken = false").unwrap();
+    asha.play("Play again");
 
     bystander.will_hear(&asha, 2);
     vouchers(&bystander.window);
