@@ -272,6 +272,12 @@ async fn demo_pays_offline_and_detects_double_spend() {
         // Double-spend in two disconnected villages. Meena's phone then carries the payment from
         // the village without a bank to the bank.
         flip("road");
+        ticked(5);
+        let is_saved = "return fetch('/state').then((it) => it.json()).then((it) => it.story.done)";
+        window.until(|| Ok(window.run(is_saved)? == 5), "the saved story").unwrap();
+        window.go(&url).unwrap();
+        phones(3);
+        ticked(5);
         window.run("document.querySelectorAll('.copy')[1].click()").unwrap();
         phones(4);
         at(copy);
@@ -293,6 +299,9 @@ async fn demo_pays_offline_and_detects_double_spend() {
         at(None);
         save_screenshot(&window, "table-cheat");
         tap_here("Send Meena to the bank");
+        let place = "return fetch('/state').then((it) => it.json()).then((it) => it.courier)";
+        window.until(|| Ok(window.run(place)? != "home"), "Meena's departure").unwrap();
+        window.go(&url).unwrap();
         window.sees("Saraswati promised the same money twice").unwrap();
         ticked(8);
         window.sees("Both shops are paid").unwrap();

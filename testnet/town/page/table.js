@@ -8,9 +8,11 @@ const byId = (id) => document.getElementById(id);
 
 const rupees = (minor) => `₹${(minor / 100).toLocaleString("en-IN", { minimumFractionDigits: minor % 100 ? 2 : 0 })}`;
 
+const post = (path, body) => fetch(path, { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(body), keepalive: true });
+
 async function tell(path, body) {
   said.textContent = "…";
-  const answer = await fetch(path, { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(body) });
+  const answer = await post(path, body);
   const done = await answer.json();
   said.textContent = answer.ok ? "" : done.detail;
   if (!answer.ok) throw new Error(done.detail);
@@ -93,11 +95,12 @@ addEventListener("message", ({ source, origin, data }) => {
   }
 });
 
-/** How many steps are done, and how many payments Ravi had when the road was closed. */
-const story = { done: 0, before: 0 };
+/** How many steps are done, and how many payments Ravi had when the road was closed. The server keeps a copy for the next page. */
+let story;
 
 /** Ticks off what has happened, and rings where the next thing is done. */
-function guide({ phones, bank, road, settled, cases }) {
+function guide({ phones, bank, road, settled, cases, story: saved }) {
+  story ??= { ...saved };
   const glass = (number) => frames.get(number)?.scans.firstChild ?? frames.get(number)?.glass;
   const sale = (shop, payer, before) => phones[shop].paid <= before && glass(frames.get(shop).shows ? payer : shop);
   if (road) story.before = phones[RAVI].paid ?? story.before;
@@ -113,6 +116,8 @@ function guide({ phones, bank, road, settled, cases }) {
   ];
   while (steps[story.done]?.[0]) story.done += 1;
   if (cases?.length > 0) story.done = steps.length;
+  story.done = Math.max(story.done, saved.done);
+  if (story.done > saved.done || story.before > saved.before) post("/story", story);
   document.querySelectorAll("li").forEach((step, at) => Object.assign(step, { className: at < story.done ? "done" : "", ariaCurrent: at === story.done ? "step" : null }));
   const here = steps[story.done]?.[1];
   document.querySelectorAll(".here").forEach((it) => it !== here && it.classList.remove("here"));
@@ -133,7 +138,7 @@ async function sendCourier() {
     await tell("/courier", at);
     await pause(RIDE);
   };
-  await leg("down", "road", "Meena rides…");
+  if (last.courier !== "valley") await leg("down", "road", "Meena rides…");
   await leg("there", "valley", "Meena is at the bank");
   for (let waited = 0; last.bank && last.carried > 0 && waited < WAITS; waited += 250) await pause(250);
   await leg("up", "road", "Meena rides home…");
@@ -174,4 +179,6 @@ byId("courier").onclick = ({ target }) => {
 };
 byId("copy").onclick = () => copyPhone(SARASWATI);
 await look();
+// A reload must not leave her on the road.
+if (last.courier !== "home") sendCourier();
 setInterval(() => document.hidden || look().catch(() => { said.textContent = "The table was cleared away."; }), 1000);

@@ -13,7 +13,7 @@ use axum::routing::{get, post};
 use axum::{Json, Router};
 use hundi_api::cover::CoverStatus;
 use hundi_kit::staff;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::net::SocketAddr;
 use std::process::{Command, Stdio};
@@ -65,10 +65,20 @@ struct PlaygroundState {
     /// Whether the two villages are connected.
     road: bool,
     courier: CourierLocation,
+    story: Story,
+}
+
+/// Progress through the page's guided steps. It is kept here, so that a reload continues them.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Serialize)]
+struct Story {
+    /// Number of steps that are done.
+    done: usize,
+    /// Number of payments that Ravi had when the road was closed.
+    before: usize,
 }
 
 /// Location of the phone that carries payments between the remote village and the bank.
-#[derive(Clone, Copy, Debug, Deserialize)]
+#[derive(Clone, Copy, Debug, Deserialize, Serialize)]
 #[serde(rename_all = "lowercase")]
 enum CourierLocation {
     Home,
@@ -150,6 +160,10 @@ impl Table {
                 "/courier",
                 post(|state, Json(at)| handle_action(state, PlaygroundAction::Courier(at))),
             )
+            .route(
+                "/story",
+                post(|state, Json(it)| handle_action(state, PlaygroundAction::Story(it))),
+            )
             .with_state(Arc::clone(&self.state));
         axum::serve(self.listener, routes).await.context("the playground server stopped")
     }
@@ -196,6 +210,7 @@ enum PlaygroundAction {
     Bank(bool),
     Road(bool),
     Courier(CourierLocation),
+    Story(Story),
 }
 
 async fn handle_action(
@@ -233,6 +248,7 @@ impl PlaygroundState {
             bank: true,
             road: true,
             courier: CourierLocation::Home,
+            story: Story::default(),
         };
         for device in &state.world.devices[..BOX] {
             let bank = state.world.gateway.client();
@@ -289,6 +305,10 @@ impl PlaygroundState {
     fn apply_action(&mut self, act: &PlaygroundAction) -> Result<Value> {
         match act {
             PlaygroundAction::GetState => return self.state_json(),
+            PlaygroundAction::Story(story) => {
+                self.story = *story;
+                return Ok(json!({}));
+            }
             PlaygroundAction::Open(phone) => {
                 let device = self.world.devices.get(*phone).context("no such phone")?;
                 return Ok(device.client()?.post("/v1/page", &json!({}))?);
@@ -352,7 +372,10 @@ impl PlaygroundState {
             })
         });
         let phones: Vec<Value> = phones.collect();
-        let mut state = json!({ "phones": phones, "bank": self.bank, "road": self.road });
+        let mut state = json!({
+            "phones": phones, "bank": self.bank, "road": self.road,
+            "courier": self.courier, "story": self.story,
+        });
         state["box"] = self.world.devices[BOX].status()?.entries.into();
         state["carried"] = self.world.devices[COURIER].status().map(|it| it.entries).ok().into();
         if self.bank {
