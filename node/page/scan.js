@@ -16,59 +16,71 @@ const CAMERA = { facingMode: "environment", width: { ideal: 1280 }, height: { id
 /** Delay between attempts to reopen a camera that is still unavailable. */
 const REOPEN_MS = 1000;
 
-/** The storage key of the camera that its owner has chosen, or that was found to focus. */
+/** The storage key of the camera that was chosen, or found to focus. It holds the label, because a WebView changes the IDs with every page. */
 const LENS = "camera";
 
-function chosenLens() {
+function isChosen(lens) {
   try {
-    return storage.getItem(LENS) ?? undefined;
+    return lens.label === storage.getItem(LENS);
   } catch {
-    return undefined; // The checkout also runs where storage is blocked.
+    return false; // The checkout also runs where storage is blocked.
   }
 }
 
 /** The cameras on the back. Browsers name them only after the permission was given. */
-const backLenses = async () => ((await navigator.mediaDevices.enumerateDevices?.()) ?? [])
-  .filter((it) => it.kind === "videoinput" && it.getCapabilities?.().facingMode?.includes("environment"));
+const backLenses = async () => ((await navigator.mediaDevices.enumerateDevices?.().catch(() => {})) ?? [])
+  .filter((it) => it.label && it.kind === "videoinput" && it.getCapabilities?.().facingMode?.includes("environment"));
 
-const focuses = (it) => it.getCapabilities?.().focusMode?.includes("continuous");
+const focuses = (track) => track.getCapabilities?.().focusMode?.includes("continuous");
 
 /** Looks through the camera and tells of every code that it sees. Returns what ends that; fails where there is no camera. `hasTorch` gets the torch's switch, and `hasLenses` that to the next camera, if there is one. */
 export async function look(video, found, hasTorch, hasLenses) {
-  let [stream, going] = [null, true];
-  const release = () => stream?.getTracks().forEach((track) => track.stop());
+  let [stream, track, going] = [null, null, true];
+  const release = () => stream?.getTracks().forEach((it) => it.stop());
   const stop = () => {
     going = false;
     release();
   };
-  const open = async () => {
-    // A camera that is gone is ignored, because the constraint is not exact.
-    stream = await navigator.mediaDevices.getUserMedia({ video: { ...CAMERA, deviceId: chosenLens() } });
+  /** Shows a lens, or the default camera if that fails. Many phones run only one at a time. */
+  const show = async (lens) => {
+    const ask = (deviceId) => navigator.mediaDevices.getUserMedia({ video: { ...CAMERA, deviceId } });
+    release();
+    stream = await (lens ? ask({ exact: lens.deviceId }).catch(() => ask()) : ask());
+    [track] = stream.getVideoTracks();
     if (!going) return release();
     video.srcObject = stream;
     await video.play().catch((error) => {
       release();
       throw error;
     });
-    const [track] = stream.getVideoTracks();
+  };
+  const isShown = (lens) => lens.deviceId === track.getSettings().deviceId;
+  const open = async () => {
+    const named = (await backLenses()).find(isChosen);
+    await show(named);
+    const lenses = await backLenses();
+    let lens = lenses.find(isChosen);
+    if (lens && !named && !isShown(lens)) await show(lens);
+    // Some phones give the wide-angle camera, which cannot focus on a code. Only an open camera says whether it can.
+    if (!lens && lenses.length > 1 && navigator.mediaDevices.getSupportedConstraints().focusMode) {
+      for (const other of [...lenses.filter((it) => !isShown(it)), undefined]) if (going && !focuses(track)) await show(other);
+      if (going) storage.setItem(LENS, lenses.find(isShown)?.label ?? "");
+    }
+    lens ??= lenses.find(isShown);
     hasTorch?.(track.getCapabilities?.().torch && ((torch) => track.applyConstraints({ ...CAMERA, advanced: [...CAMERA.advanced, { torch }] })));
-    const lenses = await backLenses().catch(() => []);
-    const at = lenses.findIndex((it) => it.deviceId === track.getSettings().deviceId);
     // The loop below reopens a camera that has ended.
-    const use = (lens) => {
-      storage.setItem(LENS, lens.deviceId);
+    const useNext = () => {
+      storage.setItem(LENS, lenses[(lenses.indexOf(lens) + 1) % lenses.length].label);
       release();
     };
-    if (lenses.length > 1) hasLenses?.(() => use(lenses[(at + 1) % lenses.length]));
-    // Some phones give the wide-angle camera, which cannot focus on a code.
-    if (!chosenLens() && !focuses(track) && lenses.some(focuses)) use(lenses.find(focuses));
+    if (lenses.length > 1) hasLenses?.(useNext);
   };
   const { decode } = await loadDecoder();
   await open();
   const next = async () => {
     if (!going) return;
     // The system ends the track when the screen goes off or another app takes the camera.
-    if (stream.getTracks().some((track) => track.readyState === "ended")) {
+    if (track.readyState === "ended") {
       const retry = () => setTimeout(next, REOPEN_MS);
       return document.hidden ? retry() : open().then(retry, retry);
     }
