@@ -255,6 +255,7 @@ pub mod board;
 mod config;
 pub mod control;
 pub mod cover;
+pub mod display_name;
 mod engine;
 mod error;
 mod full_load;

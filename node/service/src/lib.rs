@@ -32,6 +32,7 @@ pub mod village_box;
 pub mod vouchers;
 pub mod wallet;
 
+pub use hundi_engine::display_name;
 use thiserror::Error;
 
 /// A wallet API error: an HTTP status, with the cause and the next step.

@@ -4,7 +4,7 @@
 use crate::Refusal;
 use data_encoding::HEXLOWER;
 use hundi_api::codes::VerifiedReceipt;
-use hundi_engine::Engine;
+use hundi_engine::{Engine, display_name};
 use hundi_ledger::bank_receipt::{self, ReceiptError};
 use hundi_ledger::id::TransferId;
 
@@ -20,7 +20,7 @@ pub(crate) fn verify(engine: &Engine, text: &str, now: u32) -> Result<VerifiedRe
         currency: receipt.currency.code(),
         time: receipt.time.into(),
         age_s: now.max(engine.replica().bank_time(device.bank)).saturating_sub(receipt.time).into(),
-        name: Some(receipt.payer.to_string()).filter(|name| !name.is_empty()),
+        name: Some(display_name::unpack(&receipt.payer)).filter(|name| !name.is_empty()),
         request: receipt.request.map(|request| request.to_string()),
         // Requests are unsigned, so a payer can lower the amount in one before paying it.
         pays_request: requested.is_some_and(|amount| amount <= receipt.amount),

@@ -231,6 +231,18 @@ fn offline_payment_succeeds_with_blurred_qr_code_images() {
     ravi.press("Scan their screen").unwrap();
     ravi.sees("from Asha").unwrap();
     ravi.sees("Not guaranteed until the bank has paid").unwrap();
+
+    let opened = json!({
+        "first visit": ["wide", "macro", "main"],
+        "same page": ["main"],
+        "switched by hand": ["main", "wide"],
+        "chosen by hand": ["wide"],
+        "new page": ["wide", "main"],
+        "none focuses": ["wide", "macro", "main", "wide"],
+        "none focuses again": ["wide"],
+    });
+    asha.run(include_str!("phones/lenses.js")).unwrap();
+    assert_eq!(asha.run("return window.lensVisits").unwrap(), opened);
 }
 
 #[test]
@@ -627,7 +639,8 @@ fn reload_while_paying(stops: usize) {
     assert_eq!(cases["cases"], json!([]));
 }
 
-/// Long names and a day's sales must not overflow the screen horizontally, in Hindi or English.
+/// Long names are shown whole. They and a day's sales must not overflow the screen horizontally, in
+/// Hindi or English.
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn long_names_and_history_fit_small_screen() {
@@ -636,9 +649,15 @@ fn long_names_and_history_fit_small_screen() {
     let name = "श्री वेंकटेश्वर किराना एवं जनरल स्टोर, मुख्य बाज़ार";
     let shop = bank.welcome(&driver, name, false).unwrap();
     crate::set_midday_zone(&shop);
-    let asha = bank
-        .welcome(&driver, "Anantalakshmi Subrahmanyam Venkataraghavan of Tiruvannamalai", true)
-        .unwrap();
+    let payer = "अनंतलक्ष्मी सुब्रह्मण्यम वेंकटराघवन श्रीवास्तव";
+    let asha = bank.welcome(&driver, payer, true).unwrap();
+    let shows_whole = |phone: &Window<'_>, name: &str| {
+        let script = format!(
+            "const names = [...document.querySelectorAll('.name, .who, .lead')].filter((it) => it.textContent.includes('{name}'));
+            return names.length > 0 && names.every((it) => it.scrollWidth <= it.clientWidth)"
+        );
+        phone.until(|| Ok(phone.run(&script)? == true), name).unwrap();
+    };
     for sum in [5, 12, 230] {
         let ask = format!(
             "return import('/page/device.js').then(({{ ask }}) => ask('/v1/requests', {{ amount_minor: {sum}00, memo: 'rice and lentils' }}))"
@@ -658,15 +677,25 @@ fn long_names_and_history_fit_small_screen() {
     assert_eq!(shop.run(wide).unwrap(), 0);
     shop.press("सभी भुगतान").unwrap();
     shop.sees("●●●").unwrap();
+    shows_whole(&shop, payer);
     save_screenshot(&shop, "hindi-history");
     assert_eq!(shop.run(wide).unwrap(), 0);
     asha.press("All payments").unwrap();
     asha.sees("●●●").unwrap();
+    shows_whole(&asha, name);
     save_screenshot(&asha, "long-history-dark");
     asha.press("rice and lentils").unwrap();
     asha.sees("Show that code again").unwrap();
     save_screenshot(&asha, "long-detail-dark");
     assert_eq!(asha.run(wide).unwrap(), 0);
+
+    let ask = "return import('/page/device.js').then(({ ask }) => ask('/v1/requests', { amount_minor: 900 }))";
+    let uri = &shop.run(ask).unwrap()["uri"];
+    asha.run(&format!("return import('/page/navigation.js').then(({{ go }}) => {{ go('Scan', {{ scanned: {uri} }}); }})"))
+        .unwrap();
+    asha.sees("Pay ₹9").unwrap();
+    shows_whole(&asha, name);
+    save_screenshot(&asha, "long-slip-dark");
 }
 
 /// Edits a file in a copy of the web wallet, and deletes its precompressed variants, which would

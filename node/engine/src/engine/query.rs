@@ -1,6 +1,7 @@
 //! Read-only queries of device state. Their `shelf` argument is the driver's item store.
 
 use super::Engine;
+use crate::display_name;
 use crate::input::LinkId;
 use crate::links::Peer;
 use crate::mailbox::Mailbox;
@@ -239,7 +240,7 @@ impl Engine {
 
     /// Returns an author's bank-verified name, if this device knows it.
     pub fn name_of(&self, author: &AuthorId, shelf: &dyn Shelf) -> Option<String> {
-        self.name_record(author, shelf)?.display_name.as_deref().map(String::from)
+        self.name_record(author, shelf)?.display_name.as_deref().map(display_name::unpack)
     }
 
     /// Returns the bank-signed record of an author's name: a name card, or a grant from an earlier

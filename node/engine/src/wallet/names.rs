@@ -4,6 +4,7 @@
 //! never relayed. Grants of earlier releases also carry names, and are stored in the same way.
 
 use super::Wallet;
+use crate::display_name;
 use crate::error::LoadError;
 use crate::limits::HEARD_CARDS_MAX;
 use crate::message::Message;
@@ -115,7 +116,7 @@ impl Wallet {
         shelf: &dyn Shelf,
         author: &AuthorId,
     ) -> Option<String> {
-        self.name_record(replica, shelf, author)?.display_name.as_deref().map(String::from)
+        self.name_record(replica, shelf, author)?.display_name.as_deref().map(display_name::unpack)
     }
 
     /// Returns this device's bank-signed name record (card) as an encoded item, if its owner shows

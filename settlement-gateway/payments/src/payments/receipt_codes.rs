@@ -12,6 +12,7 @@ use hundi_gateway_service::posting::{holds, lookup};
 use hundi_gateway_service::safety::durability::flush;
 use hundi_gateway_service::signing::{epoch, with_keys};
 use hundi_gateway_storage::db::holds::counterparty_name;
+use hundi_gateway_types::base::display_name::fit_name;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_gateway_types::base::terminal_key;
@@ -22,9 +23,8 @@ use hundi_journal::hold::{Ending, EscrowId};
 use hundi_journal::input::{Operation, OperationKind, is_part};
 use hundi_journal::past::Topic;
 use hundi_ledger::bank_receipt::{self, BankReceipt, DEVICES_MAX, device_tag};
-use hundi_ledger::codec::{List, Text};
+use hundi_ledger::codec::List;
 use hundi_ledger::id::PublicKey;
-use hundi_ledger::limits::NAME_BYTES_MAX;
 use hundi_ledger::record::certificate::{Certificate, ROLE_SETTLE};
 use hundi_ledger::record::{Signed, VERSION, sign};
 use std::cmp::Reverse;
@@ -120,11 +120,7 @@ async fn sign_receipt(app: &Service, credit: Posting) -> Result<ReceiptCode, Pro
             "this payee has no wallet to scan a receipt: the payment is on their statement";
         return Err(Problem::conflict(detail).with_code(ErrorCode::NoWallet));
     }
-    let mut payer =
-        app.with_db(move |db| counterparty_name(db, &from, &to)).await?.unwrap_or_default();
-    while payer.len() > NAME_BYTES_MAX {
-        payer.pop();
-    }
+    let payer = app.with_db(move |db| counterparty_name(db, &from, &to)).await?.unwrap_or_default();
     let (epoch, network, bank) = (epoch(app).await?, app.network, app.number);
     let tags = devices.iter().take(DEVICES_MAX).map(|it| device_tag(&network, &reference, it));
     let devices = List::new(tags.collect()).map_err(Problem::internal)?;
@@ -140,7 +136,7 @@ async fn sign_receipt(app: &Service, credit: Posting) -> Result<ReceiptCode, Pro
             time: at.try_into().unwrap_or(u32::MAX),
             request: payment_codes::request(&reference),
             devices,
-            payer: Text::new(payer).unwrap_or_default(),
+            payer: fit_name(&payer),
         };
         let signed =
             sign(&network, receipt, &*keys.settle).map_err(Problem::internal)?.into_inner();

@@ -8,7 +8,7 @@ use super::erase::ERASED;
 use super::{Database, mandates};
 use crate::journal::StoreError;
 use data_encoding::BASE64;
-use hundi_gateway_types::base::display_name::{is_placeholder, truncate_name, via_name};
+use hundi_gateway_types::base::display_name::{fit_name, is_placeholder, via_name};
 use hundi_journal::account::CustomerId;
 use hundi_ledger::codec::Text;
 use hundi_ledger::id::{NetworkId, PublicKey};
@@ -77,7 +77,7 @@ pub fn name(
 ) -> Result<Option<Text<NAME_BYTES_MAX>>, StoreError> {
     let Some(owner) = real_name(db, account)? else { return Ok(None) };
     let Some(key) = KEYS.get(db, &device.0)? else {
-        return Ok((!is_delegate).then(|| truncate_name(&owner)));
+        return Ok((!is_delegate).then(|| fit_name(&owner)));
     };
     let Some(mandate) = mandates::find(db, &key.mandate)? else { return Ok(None) };
     Ok(real_name(db, CustomerId(mandate.spender))?.map(|delegate| via_name(&owner, &delegate)))
