@@ -1,7 +1,7 @@
 // External payments on the wallet's other screens: the entry points, the cards of what waits, and the lines of the activity list.
 
 import { html } from "/page/vendor/preact.js";
-import { isOpen, localTitle, payments, refundsOf, saleOf, unanswered } from "/page/features/external/api.js";
+import { isOpen, localTitle, payments, refundsOf, refusals, saleOf, setRefusal, setUnread, unanswered } from "/page/features/external/api.js";
 import { link, unansweredTransfers } from "/page/features/external/savings-api.js";
 import { memberRail, offer } from "/page/rails.js";
 import { Card } from "/page/waiting.js";
@@ -10,6 +10,8 @@ import { date, has, money, say } from "/page/words.js";
 /** @import { Payment, ScreenProps, StepLine } from "./api.js" */
 
 const HELD_CARDS_MAX = 2;
+/** Further outcomes appear as these are dismissed. */
+const OUTCOME_CARDS_MAX = 3;
 /** "saving:", which begins the ID of a transfer from or to savings. */
 const SAVINGS_PREFIX = "736176696e673a";
 
@@ -39,6 +41,17 @@ export const savingsEntryPoints = (go) => entryRow(go, "ext-savings", link ? Obj
 export const entryPoints = (go) =>
   html`${savingsEntryPoints(go)}${entryRow(go, "ext-do", Object.entries(SERVICES).filter(([service]) => tariffs(service).length > 0))}`;
 
+/** @type {(key: string, mark: string, texts: Record<string, string>, dismiss: () => void) => unknown} */
+const outcomeCard = (key, mark, texts, dismiss) =>
+  html`<${Card} key=${key} mark=${mark} text=${say("ext-card-outcome", texts)}><button class="or" onClick=${dismiss}>${say("ok")}</button></${Card}>`;
+
+/** @param {boolean} areSuccesses Returns the cards of the payments that ended in that way, unseen. */
+const outcomeCards = (areSuccesses) => payments.filter((it) => it.isUnread && standing(it).sure === areSuccesses).slice(0, OUTCOME_CARDS_MAX).map((it) => {
+  const what = it.savings || it.type === "deposit" ? typeText(it) : `${typeText(it)}, ${localTitle(it.to_name)}`;
+  const why = areSuccesses ? outcomeText(it) : say("ext-failed-because", { status: standing(it).label, why: outcomeText(it) });
+  return outcomeCard(it.id, areSuccesses ? "✓" : "✕", { what, sum: money(it.amount_minor, it.currency), why }, () => setUnread(it.id, false));
+});
+
 /** @param {ScreenProps["go"]} go */
 export function cards(go) {
   /** @type {(key: string, text: string, button: string, open: () => void) => unknown} */
@@ -53,11 +66,12 @@ export function cards(go) {
   const transfers = payments.filter((it) => it.savings && isOpen(it)).slice(0, HELD_CARDS_MAX).map(({ id, type, amount_minor: minor, currency }) =>
     card(id, say(`ext-savings-card-${type}`, { sum: money(minor, currency) }), "ext-details", () => go("ExternalReceipt", { id })));
   const others = payments.filter((it) => !it.savings);
-  const unpaid = others.filter((it) => it.type === "deposit" && it.status === "pending").slice(0, 1).map(({ id, amount_minor: minor, currency }) =>
+  const unpaid = others.filter((it) => it.type === "deposit" && isOpen(it)).slice(0, 1).map(({ id, amount_minor: minor, currency }) =>
     card(id, say("ext-card-deposit", { sum: money(minor, currency) }), "ext-continue", () => go("ExternalReceipt", { id })));
   const held = others.filter((it) => isOpen(it) && !isInbound(it)).slice(0, HELD_CARDS_MAX).map(({ id, total_minor: minor, currency, to_name: name }) =>
     card(id, say("ext-card-held", { sum: money(minor, currency), name }), "ext-details", () => go("ExternalReceipt", { id })));
-  return [...silent, ...silentTransfers, ...unpaid, ...held, ...transfers];
+  const refused = refusals.map(({ key, ...texts }) => outcomeCard(key, "✕", texts, () => setRefusal(key)));
+  return [...silent, ...silentTransfers, ...refused, ...outcomeCards(false), ...unpaid, ...held, ...transfers, ...outcomeCards(true)];
 }
 
 /** @param {{ type: string }} terms */
@@ -110,6 +124,15 @@ export function standing(payment) {
   const word = payment.refund_of && (sure || ended) ? `ext-refund-${sure ? "succeeded" : "failed"}` : [`ext-${status}`, isInbound(payment) && "-in"].filter(Boolean).join("");
   const why = word === "ext-pending" && memberRail(payment.actual_rail) ? "ext-member-pending" : `${word}-why`;
   return { sure, ended, marks, label: say(word), text: say(why) };
+}
+
+/** @param {Payment} payment Explains its status, beginning with the reason if it failed. */
+export function outcomeText(payment) {
+  const { type, status, reason, savings, steps = [] } = payment;
+  const declined = savings ? `ext-savings-declined-${type}` : memberRail(payment.actual_rail) && !isInbound(payment) && "ext-member-declined";
+  const cause = (reason === "declined" && declined) || `ext-reason-${reason}`;
+  const { text } = standing(payment);
+  return status === "failed" && has(cause) && steps.length === 0 ? `${say(cause)} ${text}` : text;
 }
 
 /** @param {{ to_name: string, to_detail: string }} savings Names a savings account. */

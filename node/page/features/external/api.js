@@ -4,7 +4,7 @@ import { ask } from "/page/device.js";
 import { payFromPurse } from "/page/purse.js";
 import { offer, redraw } from "/page/rails.js";
 import { change, wallet } from "/page/wallet.js";
-import { clock, day, has, money, say } from "/page/words.js";
+import { bankNow, clock, day, has, money, say } from "/page/words.js";
 
 /**
  * @typedef {{ service: string, currency: string, min_minor: number, max_minor: number | null, fee_minor: number, fee_basis_points: number,
@@ -17,12 +17,14 @@ import { clock, day, has, money, say } from "/page/words.js";
  * @typedef {{ id: string, type: string, external_payment: string, payment_type: string, payment_created_at: number }} StepLine
  * @typedef {Terms & { id: string, quote: string | null, status: "pending" | "needs_review" | "succeeded" | "failed" | "expired", reason: string | null,
  *   created: number, updated: number, planned_rail: string, actual_rail: string, checkout_url: string | null, expires: number | null,
- *   steps?: Step[], owed_minor?: number, refund_of?: string, memo?: string | null, savings?: boolean }} Payment
+ *   steps?: Step[], owed_minor?: number, refund_of?: string, memo?: string | null, savings?: boolean, isUnread?: boolean }} Payment
+ *   `isUnread` is this wallet's own mark: the payment has ended, and its owner has not seen how.
  * @typedef {{ uri: string, asked: { request: string, payee: string, name?: string, amount_minor?: number }, typed?: object }} Sale
  *   A code of a member bank's customer, as the props of `Confirm`.
  * @typedef {{ key: string, query: object, quote: Quote, order: { quote: string, allow_fallback: boolean, memo?: string, place?: unknown }, sale?: Sale }} Submission
  *   `query` produced the quote, and `order` executes it under the idempotency `key`.
  * @typedef {{ status?: number, code?: string, message: string, params?: any }} Refusal
+ * @typedef {{ key: string, what: string, sum: string, why: string }} Refused The texts of a refused request.
  * @typedef {{ own: any, balance: any, account: any, go: import("../../platform.js").Go }} ScreenProps
  */
 
@@ -32,6 +34,9 @@ const PAYMENTS = "external-payments";
 const PAYMENTS_MAX = 500;
 const FOLLOW_MS = 10_000;
 const [SALES, SALES_MAX] = ["external-sales", 100];
+const REFUSALS = "external-refusals";
+/** A failed savings transfer that this wallet never saw pending, such as a nightly sweep, is reported for so long. */
+const NEWS_S = 7 * 86_400;
 
 /** @type {{ quote: string, request: string, payee: string }[]} The codes that quotes were sent for, so that none is also paid offline. */
 let sales = JSON.parse(localStorage.getItem(SALES) ?? "[]");
@@ -102,16 +107,8 @@ export function explain({ status, code = "", message, params }) {
   return word ? say(word, { sum: params?.limit_minor && money(params.limit_minor, params.currency) }) : message;
 }
 
-/** @param {Payment[]} fresh Replies can overtake each other, so the later state of each payment wins. */
-export function remember(fresh) {
-  const byId = new Map(payments.map((it) => [it.id, it]));
-  for (const payment of fresh) {
-    const old = byId.get(payment.id);
-    const steps = (payment.steps?.length ?? 0) - (old?.steps?.length ?? 0);
-    if (!old || payment.updated > old.updated || (payment.updated === old.updated && (isOpen(old) || steps > 0))) byId.set(payment.id, payment);
-  }
-  const all = [...byId.values()].sort((one, other) => other.created - one.created)
-    .filter((it, at) => at < PAYMENTS_MAX || (fresh.length === 1 && it === fresh[0]));
+/** @param {Payment[]} all */
+function store(all) {
   const text = JSON.stringify(all);
   if (text === JSON.stringify(payments)) return;
   payments = all;
@@ -120,6 +117,48 @@ export function remember(fresh) {
     localStorage.setItem(PAYMENTS, text);
   } catch {
     // Storage is full. The bank has the whole list.
+  }
+}
+
+/**
+ * Whether a payment has an outcome that its owner is waiting for. The till announces collections, and a reversal has a line of its own.
+ * @param {Payment} payment
+ * @param {Payment | undefined} old The stored copy.
+ */
+function isNews(payment, old) {
+  const { type, status, quote, savings, updated } = payment;
+  if (isOpen(payment) || type === "collection" || type === "exchange") return false;
+  if (old) return Boolean(old.isUnread) || (old.status !== status && old.status !== "succeeded");
+  return savings ? status === "failed" && updated > bankNow() - NEWS_S : submitted().some((it) => it.order.quote === quote);
+}
+
+/** @param {Payment[]} fresh Replies can overtake each other, so the later state of each payment wins. */
+export function remember(fresh) {
+  const byId = new Map(payments.map((it) => [it.id, it]));
+  for (const payment of fresh) {
+    const old = byId.get(payment.id);
+    const steps = (payment.steps?.length ?? 0) - (old?.steps?.length ?? 0);
+    const isLater = !old || payment.updated > old.updated || (payment.updated === old.updated && (isOpen(old) || steps > 0));
+    if (isLater) byId.set(payment.id, { ...payment, isUnread: isNews(payment, old) || undefined });
+  }
+  store([...byId.values()].sort((one, other) => other.created - one.created)
+    .filter((it, at) => at < PAYMENTS_MAX || (fresh.length === 1 && it.id === fresh[0].id)));
+}
+
+/** @type {(id: string, isUnread: boolean) => void} */
+export const setUnread = (id, isUnread) => store(payments.map((it) => (it.id === id ? { ...it, isUnread: (isUnread && !isOpen(it)) || undefined } : it)));
+
+/** @type {Refused[]} Requests that the bank refused after their screen was left. They are not among its payments. */
+export let refusals = JSON.parse(localStorage.getItem(REFUSALS) ?? "[]");
+
+/** @type {(key: string, refused?: Omit<Refused, "key">) => void} Stores a refusal, or without one forgets it. */
+export function setRefusal(key, refused) {
+  refusals = [...refusals.filter((it) => it.key !== key), ...(refused ? [{ key, ...refused }] : [])];
+  redraw();
+  try {
+    localStorage.setItem(REFUSALS, JSON.stringify(refusals));
+  } catch {
+    // Storage is full. The refusal is shown while the page is open.
   }
 }
 

@@ -2,7 +2,7 @@
 
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
-import { explain, heldMinor, isOpen, localTitle, payments, railTitle, request, submit, unanswered } from "/page/features/external/api.js";
+import { explain, heldMinor, isOpen, localTitle, payments, railTitle, request, setRefusal, setUnread, submit, unanswered } from "/page/features/external/api.js";
 import { whyUnreachable } from "/page/features/external/forms.js";
 import { PayOffline, Rows, memberRows, priceRows } from "/page/features/external/receipt.js";
 import { newKey } from "/page/once.js";
@@ -70,7 +70,11 @@ export function ExternalSend({ submission, form, balance, go }) {
     const send = async () => {
       setState({ isBusy: true });
       const { payment, refusal } = await submit(submission);
-      if (payment) return isShown && go("ExternalReceipt", { id: payment.id, isFresh: true, sale });
+      if (payment) return isShown ? go("ExternalReceipt", { id: payment.id, isFresh: true, sale }) : setUnread(payment.id, true);
+      if (refusal && !isShown) {
+        const why = say("ext-failed-because", { status: say("ext-failed"), why: explain(refusal) });
+        return setRefusal(submission.key, { what: `${titleOf(quote)}, ${localTitle(name)}`, sum: money(minor, currency), why });
+      }
       if (refusal?.code !== "quote-expired") return setState({ wrong: refusal && explain(refusal), isUnreachable: refusal?.status === 0 || refusal?.code === "rail-unavailable" });
       await request("/v1/quotes", query).then(
         (quote) => isShown && go("ExternalConfirm", { query, quote, memo, sale, form, isRequoted: true }),

@@ -1,9 +1,9 @@
 // An external payment's status and receipt, and the way to a deposit's checkout page.
 
-import { html, useEffect, useRef, useState } from "/page/vendor/preact.js";
+import { html, useEffect, useLayoutEffect, useRef, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
-import { accountText, isInbound, refundedMinor, settlesDebt, standing, typeText } from "/page/features/external/activity.js";
-import { isOpen, localTitle, payments, railTitle, refundsOf, request, update } from "/page/features/external/api.js";
+import { accountText, isInbound, outcomeText, refundedMinor, settlesDebt, standing, typeText } from "/page/features/external/activity.js";
+import { isOpen, localTitle, payments, railTitle, refundsOf, request, setUnread, update } from "/page/features/external/api.js";
 import { RESUME } from "/page/lazy.js";
 import { replace } from "/page/navigation.js";
 import { Back, Bar, Dock, ReportLink, Small, Sum } from "/page/parts.js";
@@ -12,7 +12,7 @@ import { platform } from "/page/platform.js";
 import { memberRail } from "/page/rails.js";
 import { Slip } from "/page/slip.js";
 import { announce } from "/page/sound.js";
-import { clock, date, has, money, say } from "/page/words.js";
+import { clock, date, money, say } from "/page/words.js";
 
 /** @import { Payment, Sale, ScreenProps, Step, Terms } from "./api.js" */
 
@@ -131,22 +131,20 @@ export function ExternalReceipt({ id, isFresh, sale, own, account, balance, go }
   const isNews = useRef(isFresh || isWaiting);
   // A customer at the till could take the chime for that of their own payment, so savings move silently.
   useEffect(() => { if (isNews.current && payment?.status === "succeeded" && !payment.savings) announce(); }, [payment?.status]);
+  useLayoutEffect(() => { if (payment?.isUnread) setUnread(id, false); }, [payment?.isUnread]);
   if (!payment) {
     return html`<section class="screen"><div class="middle" role="status">${say(account ? "feature-loading" : "ext-offline")}</div><${Dock}><${Back} go=${go} /></${Dock}></section>`;
   }
   const { type, status, created, expires, savings } = payment;
   const [name, detail] = savings ? [accountText(payment) || typeText(payment), ""] : [localTitle(payment.to_name) || say(`ext-${type}`), payment.to_detail];
-  const { marks, label, text, sure, ended } = standing(payment);
+  const { marks, label, sure, ended } = standing(payment);
   const isMember = Boolean(memberRail(payment.actual_rail));
-  const declined = savings ? `ext-savings-declined-${type}` : isMember && !isInbound(payment) && "ext-member-declined";
-  const cause = (payment.reason === "declined" && declined) || `ext-reason-${payment.reason}`;
-  const reason = status === "failed" && has(cause) && !(savings && payment.steps?.length) ? say(cause) : "";
   const rows = [...(ended || savings ? [] : isMember ? memberRows(payment, payment.memo) : priceRows(payment)), ...refundRows(payment), ...stepRows(payment),
     ...(savings ? [] : railRows(payment)), ["row-when", `${date(created)}, ${clock(created)}`], ["row-number", id.replace(/.{8}(?=.)/g, "$& ")]];
   const sum = money(payment.receive_minor, payment.receive_currency);
   const shareReceipt = () => {
     const [from, to] = isInbound(payment) ? [name, balance.name] : [balance.name, `${name} ${detail}`];
-    const all = [["row-from", from], ["row-to", to], ["row-state", text], ["row-bank", own?.bank], ...rows];
+    const all = [["row-from", from], ["row-to", to], ["row-state", outcomeText(payment)], ["row-bank", own?.bank], ...rows];
     share.card(`hundi-${savings ? id.slice(-8) : id.slice(0, 8)}`, { title: `${typeText(payment)}: ${label}`, sum, rows: all.map(([word, value]) => [say(word), value]) });
   };
   // Somebody who has just paid is not offered the page again before the bank has checked.
@@ -154,7 +152,7 @@ export function ExternalReceipt({ id, isFresh, sale, own, account, balance, go }
   return html`<section class="screen ext"><${Bar} title=${typeText(payment)}><button class="text" onClick=${() => go("History")}>${say("history")}</button></${Bar}>
     <${Slip} name=${name} about=${detail}>
       <div class="lines" role="status"><p class="yet ${sure ? "green" : ""}">${marks} ${label}</p><${Sum} text=${sum} kind=${ended ? "gone" : ""} />
-        ${(!sure || savings) && html`<p>${reason} ${text} ${canPay && expires && say("ext-pay-by", { time: clock(expires) })}</p>`}</div>
+        ${(!sure || savings) && html`<p>${outcomeText(payment)} ${canPay && expires && say("ext-pay-by", { time: clock(expires) })}</p>`}</div>
       <${Problem} text=${problem || (payment.checkout_url && !checkout && say("ext-unsafe-checkout"))} />
       ${isWaiting && !account && html`<p class="soft small">${say("ext-stale")}</p>`}<${Rows} rows=${rows} /></${Slip}>
     <div class="links">${type === "collection" && sure && account && html`<${RefundLink} payment=${payment} name=${name} go=${go} />`}

@@ -4,8 +4,8 @@ import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
 import { useRequest } from "/page/features/aliases/api.js";
 import { FormScreen } from "/page/features/aliases/fields.js";
-import { accountText } from "/page/features/external/activity.js";
-import { explain, isOpen, payments } from "/page/features/external/api.js";
+import { accountText, tariffs } from "/page/features/external/activity.js";
+import { explain, isOpen, payments, setRefusal, setUnread } from "/page/features/external/api.js";
 import { Amount, typedMinor, useLoaded, useValues, whyUnreachable } from "/page/features/external/forms.js";
 import { link, refreshLink, sendTransfer, setSweep, unansweredTransfers } from "/page/features/external/savings-api.js";
 import { back, replace } from "/page/navigation.js";
@@ -30,10 +30,24 @@ const accountName = () => (link ? accountText({ to_name: link.title, to_detail: 
 /** @type {(minor: number, currency: string) => string} Writes an amount as it is typed. */
 const asTyped = (minor, currency) => String(minor / 10 ** Number(decimals(currency)));
 
-/** @param {ScreenProps} wallet Downloads the link again. Returns why it cannot be used now, if so. */
-function useObstacle(wallet) {
-  useLoaded(wallet.account, () => refreshLink(wallet.account.account));
-  return whyUnreachable(wallet) || (link ? "" : say("ext-error-not-linked"));
+/** @param {ScreenProps} wallet Downloads the link again. Returns why it cannot be used now, if so, and whether it is up to date. */
+function useLink(wallet) {
+  const { data } = useLoaded(wallet.account, () => refreshLink(wallet.account.account).then(() => true));
+  return { obstacle: whyUnreachable(wallet) || (link ? "" : say("ext-error-not-linked")), isCurrent: Boolean(data) };
+}
+
+/**
+ * Returns why the bank would refuse an amount, if so.
+ * @param {{ type: Type, minor: number, currency: string }} transfer
+ * @param {number} most What the wallet has, or for a deposit what is left of today's cap.
+ */
+function whyImpossible({ type, minor, currency }, most) {
+  const sum = (/** @type {number} */ it) => ({ sum: money(it, currency) });
+  if (minor > most) return say(type !== "deposit" ? "above-account" : most > 0 ? "ext-savings-above-day" : "ext-error-savings-day", sum(most));
+  const bands = tariffs("savings");
+  if (minor === 0 || bands.length === 0) return "";
+  const [min, max] = [Math.min(...bands.map((it) => it.min_minor)), Math.max(...bands.map((it) => it.max_minor ?? Infinity))];
+  return minor < min ? say("ext-error-below-minimum", sum(min)) : minor > max ? say("ext-error-above-maximum", sum(max)) : "";
 }
 
 /** @param {Link} link */
@@ -51,8 +65,11 @@ function TransferForm(wallet) {
   const [values, field] = useValues(wallet);
   const [problem, setProblem] = useState("");
   const [key] = useState(newKey);
-  const obstacle = useObstacle(wallet);
+  const { obstacle, isCurrent } = useLink(wallet);
   const [isDeposit, minor, all] = [type === "deposit", typedMinor(values.amount, currency), spendable(balance)];
+  // The stored cap may be yesterday's.
+  const leftToday = isCurrent && link ? link.left_today_minor : Infinity;
+  const hint = obstacle || whyImpossible({ type, minor, currency }, isDeposit ? leftToday : all);
   const earlier = [...unansweredTransfers().filter((it) => it.type === type).map((it) => it.minor),
     ...payments.filter((it) => it.savings && it.type === type && isOpen(it)).map((it) => it.amount_minor)];
   const setAmount = (/** @type {string} */ text) => {
@@ -61,7 +78,6 @@ function TransferForm(wallet) {
   };
   const send = () => {
     if (readSum(values.amount ?? "", currency) === 0) throw new Error(say("ext-error-amount"));
-    if (!isDeposit && minor > all) throw new Error(say("above-account", { sum: money(all, currency) }));
     go("SavingsSend", { transfer: { key, account: account.account, type, minor, currency } });
   };
   const text = minor > 0 ? say(`ext-savings-do-${type}`, { sum: money(minor, currency) }) : say("ext-continue");
@@ -71,10 +87,10 @@ function TransferForm(wallet) {
         ${isDeposit && link && !obstacle && html`<p class="soft small">${capText(link)}</p>`}
         ${!isDeposit && !obstacle && all > 0 && html`<button type="button" class="text" onClick=${() => setAmount(asTyped(all, currency))}>
           ${say("ext-savings-all", { sum: money(all, currency) })}</button>`}</${Slip}>
-      <${Problem} text=${obstacle || problem || (earlier.length > 0 && say("ext-savings-repeat", { sum: money(earlier[0], currency) }))} />
+      <${Problem} text=${hint || problem || (earlier.length > 0 && say("ext-savings-repeat", { sum: money(earlier[0], currency) }))} />
       ${!isDeposit && link && html`<${SweepRow} link=${link} go=${go} />`}</div>
     <${Dock}><button type="button" class="or" onClick=${back}>${say("back")}</button>
-      ${obstacle ? html`<${Gap} />` : html`<${Sign} minor=${minor} text=${text} pay=${send} failed=${setProblem} />`}</${Dock}></${FormScreen}>`;
+      ${hint ? html`<${Gap} />` : html`<${Sign} minor=${minor} text=${text} pay=${send} failed=${setProblem} />`}</${Dock}></${FormScreen}>`;
 }
 
 /** @param {FormProps} wallet */
@@ -92,8 +108,10 @@ export function SavingsSend({ transfer, go }) {
     let isShown = true;
     setState({ isBusy: true });
     sendTransfer(transfer).then(({ payment, refusal }) => {
-      if (!payment) setState({ wrong: refusal && explain(refusal) });
-      else if (isShown) go("ExternalReceipt", { id: payment.id, isFresh: true });
+      if (payment) return isShown ? go("ExternalReceipt", { id: payment.id, isFresh: true }) : setUnread(payment.id, true);
+      if (isShown || !refusal) return setState({ wrong: refusal && explain(refusal) });
+      const why = say("ext-failed-because", { status: say("ext-savings-failed"), why: explain(refusal) });
+      setRefusal(transfer.key, { what: say(`ext-savings-${type}`), sum: money(minor, currency), why });
     }, () => setState({}));
     return () => { isShown = false; };
   }, [attempt]);
@@ -110,7 +128,7 @@ export function SavingsSend({ transfer, go }) {
 /** @param {ScreenProps} wallet */
 export function SavingsSweep(wallet) {
   const { account, balance: { currency } } = wallet;
-  const obstacle = useObstacle(wallet);
+  const { obstacle } = useLink(wallet);
   const keep = link?.sweep_keep_minor ?? null;
   const [typed, setTyped] = useState(undefined);
   const text = typed ?? (keep === null ? "" : asTyped(keep, currency));

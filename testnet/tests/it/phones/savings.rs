@@ -33,6 +33,14 @@ pub(crate) fn bank_with_core() -> (Counter, CoreSimulator) {
     (bank, core)
 }
 
+/// Has the bank ask its core about the latest transfer now, instead of at its next poll.
+pub(crate) fn refresh_latest_transfer(bank: &Counter) {
+    let all: Value = bank.client().get("/v1/external-payments").unwrap();
+    let id = all["payments"][0]["id"].as_str().unwrap();
+    let path = format!("/v1/external-payments/{id}/refresh");
+    let _refreshed: Value = bank.client().post(&path, &json!({})).unwrap();
+}
+
 /// Opens the form `screen` from the menu, and enters an amount.
 fn enter(phone: &Window<'_>, screen: &str, rupees: &str) {
     phone.press("More").unwrap();
@@ -75,13 +83,20 @@ fn shop_moves_savings_once_and_never_counts_them_as_a_sale() {
     shop.sees("₹5,500").unwrap();
     assert_eq!(core.balance(NUMBER), 750_000);
 
-    for (rupees, refusal) in
-        [("9501", "only ₹9,500 more from savings today"), ("9000", "Check its balance")]
-    {
-        enter(&shop, "From savings", &format!("{rupees}\u{e007}"));
+    // The phone refuses what it knows to be impossible. Only the core knows the savings balance.
+    for (screen, rupees, refusal) in [
+        ("From savings", "9501", "only ₹9,500 more from savings today"),
+        ("To savings", "5501", "You have ₹5,500. That is not enough"),
+    ] {
+        enter(&shop, screen, rupees);
         shop.sees(refusal).unwrap();
-        shop.press("Done").unwrap();
+        assert!(!shows(&shop, ".sign"));
+        shop.reload().unwrap();
     }
+    enter(&shop, "From savings", "9000");
+    shop.press("Take ₹9,000").unwrap();
+    shop.sees("your savings may lack the money").unwrap();
+    shop.press("Done").unwrap();
 
     // A pending transfer ends during a sale of the same amount, which stays open.
     core.set_down(true);
@@ -103,6 +118,8 @@ fn shop_moves_savings_once_and_never_counts_them_as_a_sale() {
     shop.press("Next customer").unwrap();
     shop.sees("₹5,570").unwrap();
     shop.sees("today ₹0").unwrap();
+    shop.sees("From savings, ₹70: The money is in your wallet").unwrap();
+    shop.press("OK").unwrap();
     // The Android app announces these credits. Only the opening deposit is among them.
     let credits = "return import('/page/device.js').then(({ ask }) => ask('/v1/account', { about: 'credits_since=0' }))
         .then(({ lines }) => lines.map((it) => it.change_minor))";
@@ -130,4 +147,27 @@ fn shop_moves_savings_once_and_never_counts_them_as_a_sale() {
     shop.press("Turn off").unwrap();
     shop.press("Every night").unwrap();
     shop.sees("Turn on").unwrap();
+
+    // A pending transfer fails while the wallet is closed. Its card stays until it is dismissed.
+    core.set_approvals(true);
+    shop.reload().unwrap();
+    enter(&shop, "To savings", "40");
+    shop.press("Move ₹40").unwrap();
+    shop.sees("This finishes by itself").unwrap();
+    shop.press("Done").unwrap();
+    shop.sees("₹40 to savings is pending").unwrap();
+    let wallet = shop.run("return location.origin").unwrap();
+    shop.go("about:blank").unwrap();
+    assert_eq!(core.decide_all(false), 1);
+    refresh_latest_transfer(&bank);
+    for _ in 0..2 {
+        shop.go(wallet.as_str().unwrap()).unwrap();
+        shop.sees("To savings, ₹40: Not moved. Your bank refused it").unwrap();
+    }
+    shop.sees("The money is still in your wallet").unwrap();
+    save_screenshot(&shop, "savings-failed");
+    shop.press("OK").unwrap();
+    shop.reload().unwrap();
+    shop.sees("₹370").unwrap();
+    assert!(!shop.text().unwrap().contains("refused it"));
 }
