@@ -4,13 +4,13 @@ import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { ask } from "/counter/api.js";
 import { useData } from "/counter/data.js";
 import { useDeed } from "/counter/deed.js";
-import { Facts, rateText } from "/counter/external.js";
+import { Facts, rateText, usePolling } from "/counter/external.js";
 import { Done, Unclear } from "/counter/outcome.js";
 import { Choice, Deal, Do, given, nameOf, Problem, Screen, SumField, sumOf } from "/counter/parts.js";
 import { clock, money, say, told } from "/counter/words.js";
 
 /**
- * @import { Terms } from "/counter/external.js"
+ * @import { Terms, usePolling } from "/counter/external.js"
  * @typedef {{ account: string, name: string, currency: string, balance_minor: number }} Account
  * @typedef {Terms & { id: string, expires_at: number, markup_basis_points: number }} Quote
  * @typedef {ReturnType<typeof useDeed>} Submission
@@ -115,6 +115,7 @@ function Confirmation({ submission, quoting }) {
 export function Exchange() {
   const submission = useDeed("exchange", { sum: "" });
   const quoting = useQuoting(submission);
+  usePolling(submission);
   const [own, rails] = [useData("/v1/accounts"), useData("/v1/rails")];
   const { done, form: { quote } } = submission;
   if (done) {

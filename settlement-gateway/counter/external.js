@@ -2,14 +2,14 @@
 
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { ask } from "/counter/api.js";
-import { useData } from "/counter/data.js";
+import { forget, useData } from "/counter/data.js";
 import { Deal, given, Screen } from "/counter/parts.js";
-import { change, clock, date, day, money, say, told } from "/counter/words.js";
+import { change, clock, date, day, has, money, say, told } from "/counter/words.js";
 
 /**
  * @typedef {{ type: string, currency: string, amount_minor: number, fee_minor: number, total_minor: number, receive_currency: string,
  *   receive_minor: number, rate: string | null, to_name: string, to_detail: string }} Terms
- * @typedef {Terms & { id: string, status: string, created_at: number, memo: string | null, planned_rail: string,
+ * @typedef {Terms & { id: string, status: string, created_at: number, updated: number, account: string, memo: string | null, planned_rail: string,
  *   actual_rail: string, steps?: Step[], owed_minor?: number, refund_of?: string, savings?: boolean, reason?: string | null }} Payment
  * @typedef {{ id: string, type: string, created_at: number, amount_minor: number }} Step
  * @typedef {{ type: string, external_payment: string, payment_type: string, payment_created_at: number }} StepLine
@@ -26,6 +26,8 @@ const SAVINGS_PREFIX = "736176696e673a";
 const PAGES_MAX = 20;
 /** A payment can be booked long after its creation, such as a deposit that is paid late. */
 const LOOK_BACK_SECONDS = 31 * 86_400;
+/** How long the first page shows a transfer that has ended, and how many of each outcome. */
+const [FAILURE_SHOWN_SECONDS, SUCCESS_SHOWN_SECONDS, ENDED_SHOWN] = [7 * 86_400, 2 * 86_400, 3];
 /** @type {Record<string, string>} */
 export const MARKS = { pending: "◔", needs_review: "!", succeeded: "●●●", failed: "✕", expired: "✕" };
 
@@ -59,10 +61,45 @@ function undoneBy({ status, steps = [] }) {
 /** @param {Payment} payment */
 const statusText = (payment) => `${MARKS[payment.status]}\u00a0${say(undoneBy(payment) ? `external-step-${undoneBy(payment)}` : `${payment.savings ? "savings" : "external"}-${payment.status}`)}`;
 
-/** Explains the state of a transfer from or to savings. @param {Payment} payment */
-export function savingsText(payment) {
-  const { status, type, reason } = payment;
-  return say(undoneBy(payment) ? "savings-undone" : status === "failed" && reason === "declined" ? `savings-declined-${type}` : `savings-${status}-why`);
+/** @param {{ status: string }} payment */
+export const isOpen = ({ status }) => status === "pending" || status === "needs_review";
+
+/** Explains a payment's state, beginning with the reason if it failed. Empty for a plain success. @param {Payment} payment */
+export function stateText(payment) {
+  const { status, type, reason, savings } = payment;
+  const side = isInbound(payment) ? "in" : "out";
+  if (undoneBy(payment)) return say(savings ? "savings-undone" : `external-${side}-${undoneBy(payment)}`);
+  const declined = savings ? `savings-declined-${type}` : isWithMember(payment) && side === "out" && "member-declined";
+  const cause = status === "failed" && ((reason === "declined" && declined) || `external-reason-${reason}`);
+  const state = savings ? `savings-${status}-why` : status !== "succeeded" && `external-${side}-${isOpen(payment) ? status : "unpaid"}`;
+  return [cause, state].filter((it) => it && has(it)).map((it) => say(it)).join(" ");
+}
+
+/**
+ * Returns the customer's latest external payments, newest first: undefined until the bank has answered or failed to.
+ * @param {boolean} isWanted
+ * @returns {Payment[] | undefined}
+ */
+export function useLatest(isWanted) {
+  const { data, problem } = useData(isWanted && "/v1/external-payments?limit=100");
+  return data?.payments ?? (problem ? [] : undefined);
+}
+
+/** Lists payments with their states. @param {{ payments: Payment[] }} props */
+export const Transfers = ({ payments }) => payments.length > 0 && html`<section><h2>${say("external-latest")}</h2><ul class="list">
+  ${payments.map((it) => html`<li key=${it.id}><div><span><b>${typeText(it)}</b>
+      <small>${[statusText(it), day(it.created_at), !it.savings && localTitle(it.to_name)].filter(Boolean).join(" · ")}</small>
+      ${it.status !== "succeeded" && html`<small>${stateText(it)}</small>`}</span>
+    <span class="sum">${money(it.amount_minor, it.currency)}</span></div></li>`)}</ul></section>`;
+
+/** The customer's open transfers, and those that have just ended. @param {{ rails?: { provider: string }[] }} props */
+export function RecentTransfers({ rails = [] }) {
+  const all = useLatest(rails.some((it) => it.provider !== "books" && it.provider !== "clearing")) ?? [];
+  const own = all.filter((it) => it.type !== "collection" && it.type !== "exchange");
+  const age = (/** @type {Payment} */ it) => Date.now() / 1000 - it.updated;
+  const failed = own.filter((it) => !isOpen(it) && it.status !== "succeeded" && age(it) < FAILURE_SHOWN_SECONDS);
+  const succeeded = own.filter((it) => it.status === "succeeded" && age(it) < SUCCESS_SHOWN_SECONDS);
+  return html`<${Transfers} payments=${[...own.filter(isOpen), ...failed.slice(0, ENDED_SHOWN), ...succeeded.slice(0, ENDED_SHOWN)]} />`;
 }
 
 /** Whether its held money was returned because it failed, even if it was reinstated later. @param {Payment} payment */
@@ -167,7 +204,7 @@ function Details({ payment, held, refund }) {
   const title = (/** @type {string} */ name) => localTitle(rails.find((it) => it.name === name)?.title ?? name);
   const isUnpaid = status === "failed" || status === "expired";
   const hasFee = payment.fee_minor > 0 && !isUnpaid;
-  const explanation = payment.savings ? savingsText(payment) : status !== "succeeded" && say(`external-${isInbound(payment) ? "in" : "out"}-${undoneBy(payment) || (isUnpaid ? "unpaid" : status)}`);
+  const explanation = stateText(payment);
   const stepWord = (/** @type {Step} */ it) => (it.type === "refund" && payment.type === "deposit" ? "external-refund-to-source" : `external-step-${it.type}`);
   const part = (/** @type {string[]} */ [word, value]) => html`<div class="part"><dt>${say(word)}</dt><dd>${value}</dd></div>`;
   const step = (/** @type {Step} */ it) =>
@@ -207,16 +244,21 @@ const POLL_MS = 2000;
  * @param {ReturnType<typeof import("/counter/deed.js").useDeed>} submission
  */
 export function usePolling(submission) {
-  const { id, status } = submission.done;
-  const isOpen = status === "pending" || status === "needs_review";
+  const id = submission.done && isOpen(submission.done) ? submission.done.id : undefined;
   useEffect(() => {
-    if (!isOpen) return undefined;
+    if (!id) return undefined;
     let isShown = true;
-    const timer = setInterval(() => ask(`/v1/external-payments/${id}`).then((done) => isShown && submission.change({ done }), () => {}), POLL_MS);
+    const hear = (/** @type {Payment} */ done) => {
+      if (!isShown) return;
+      submission.change({ done });
+      // Balances and lists that were read meanwhile are out of date.
+      if (!isOpen(done)) forget();
+    };
+    const timer = setInterval(() => ask(`/v1/external-payments/${id}`).then(hear, () => {}), POLL_MS);
     return () => {
       isShown = false;
       clearInterval(timer);
     };
-  }, [isOpen]);
-  return isOpen;
+  }, [id]);
+  return Boolean(id);
 }

@@ -8,7 +8,7 @@ import { Notices, useOff } from "/counter/details.js";
 import { nameOf } from "/counter/devices.js";
 import { beginAnew, sent } from "/counter/draft.js";
 import { exchangeable } from "/counter/exchange.js";
-import { stepText } from "/counter/external.js";
+import { RecentTransfers, stepText } from "/counter/external.js";
 import { schemesOf } from "/counter/merchant-code.js";
 import { movable } from "/counter/move.js";
 import { Big, given, Problem, useHeading } from "/counter/parts.js";
@@ -59,7 +59,7 @@ export function Home({ me: first }) {
   const canMove = movable(accounts.data?.accounts ?? []).length > 0;
   return html`<main class="home">${hasWallet() && html`<a class="back" href="/">${say("wallet")}</a>`}<header><h1 ref=${heading} tabindex="-1">${me.name}</h1><a href="#/me" class="quiet button">${say("me")}</a></header>
     ${sent(false).map((name) => html`<a class="note doubt" href="#/${name}">${say("unanswered")}</a>`)}
-    ${sent(true).map((name) => html`<a class="note" href="#/${name}">✓ ${say("answered")}</a>`)}
+    ${sent(true).map((name) => html`<a class="note" href="#/${name}">${say("answered")}</a>`)}
     <${Notices} ...${off} />
     ${isStopped && html`<p class="note">${say("stopped-by", { name: guardian.data.guardian.name })}</p>`}
     ${me.pays_from * 1000 > Date.now() && html`<p class="note">${say("newcomer", { day: day(me.pays_from) })}</p>`}
@@ -67,7 +67,7 @@ export function Home({ me: first }) {
     <${Problem} text=${!known.problem && requests.problem} />
     <${Asked} title=${say("ask-you")} requests=${open.filter((it) => it.incoming)} />
     <${Asked} title=${say("asked-by-you")} requests=${[...open.filter((it) => !it.incoming), ...answered]} />
-    <${Wards} />
+    <${RecentTransfers} rails=${rails?.rails} /><${Wards} />
     <a class="more" href="#/moved">${say("moved")}</a>
     ${savings?.links.length > 0 && html`<a class="more" href="#/savings" onClick=${() => beginAnew("savings")}>${say("savings")}</a>`}
     ${accounts.data?.accounts.length > 1 && html`<a class="more" href="#/rules">${say("rules")}</a>`}

@@ -3,7 +3,7 @@
 import { html, useEffect } from "/page/vendor/preact.js";
 import { ask } from "/counter/api.js";
 import { useData } from "/counter/data.js";
-import { Facts, usePolling } from "/counter/external.js";
+import { Facts, isOpen, stateText, useLatest, usePolling } from "/counter/external.js";
 import { Done, Unclear } from "/counter/outcome.js";
 import { Choice, Deal, Do, Problem, Screen } from "/counter/parts.js";
 import { money, say } from "/counter/words.js";
@@ -61,10 +61,9 @@ export async function findPayee({ who, bank, minor, own }) {
 
 /** @param {{ submission: Submission, deal: object }} props */
 function Outcome({ submission, deal }) {
-  const { status, reason } = submission.done;
-  const isOpen = usePolling(submission);
-  const [mark, why] = isOpen ? ["◔", "member-pending"] : status === "succeeded" ? ["✓", "pay-done-why"] : ["✕", "external-out-unpaid"];
-  const text = status === "failed" && reason === "declined" ? `${say("member-declined")} ${say(why)}` : say(why);
+  const { status } = submission.done;
+  const isWaiting = usePolling(submission);
+  const [mark, text] = isWaiting ? ["◔", say("member-pending")] : status === "succeeded" ? ["✓", say("pay-done-why")] : ["✕", stateText(submission.done)];
   return html`<${Done} deed=${submission} mark=${mark} title=${say(`external-${status}`)} text=${text} ...${deal} how=${say("pay-done-to")} />`;
 }
 
@@ -73,6 +72,7 @@ export function MemberPayment({ submission, deal, goBack }) {
   const { form: { payee }, change } = submission;
   const { quote, query, name, isRenewed } = payee;
   const isExpired = submission.code === "quote-expired";
+  const earlier = useLatest(!submission.done)?.find((it) => isOpen(it) && it.type === quote.type && it.to_detail === quote.to_detail);
   useEffect(() => {
     if (!isExpired) return;
     // The form explains a quote that fails, when it is submitted again.
@@ -83,6 +83,7 @@ export function MemberPayment({ submission, deal, goBack }) {
   const isBusy = submission.isBusy || isExpired;
   const pay = () => isBusy || submission.send("/v1/external-payments", { quote: quote.id, memo: deal.memo || undefined });
   return html`<${Screen} title=${say("pay-check")}>${isRenewed && html`<p class="note" role="status">${say("member-renewed")}</p>`}
+    ${earlier && html`<p class="note doubt" role="status">${say("member-repeat", { sum: money(earlier.amount_minor, earlier.currency) })}</p>`}
     <div class="compact"><${Deal} ...${deal} /></div>
     <${Facts} facts=${{ "member-bank": payee.bank, "external-fee": quote.fee_minor > 0 && money(quote.fee_minor, quote.currency) }} />
     <p class="soft middle">${say("member-check-name")} ${query.code && say("member-needs-network")}</p><${Problem} text=${!isExpired && submission.problem} />

@@ -1,6 +1,7 @@
 //! Browser tests of the customer portal, which customers can use without a wallet.
 
 use crate::back_office::{SCREEN, click_link, create_family, log_in_staff};
+use crate::phones::savings::{NUMBER, bank_with_core, refresh_latest_transfer};
 use crate::phones::{request_payment, save_screenshot};
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::test_bank::{Counter, PHONE};
@@ -239,6 +240,43 @@ fn log_in_by_link(window: &Window<'_>, link: &str) {
 fn balance(bank: &Counter, account: &str) -> Value {
     let held: Value = bank.client().get(&format!("/v1/accounts/{account}")).unwrap();
     held["balance_minor"].clone()
+}
+
+#[test]
+#[ignore = "browser: needs chromium, page"]
+fn portal_warns_of_pending_savings_transfer_and_reports_its_failure() {
+    let ((bank, core), driver) = (bank_with_core(), Driver::start().unwrap());
+    let [account, _, link] = create_customer(&bank, "Ravi Kumar", "+91 98765 43210", 100_000);
+    let passbook = json!({ "core_number": NUMBER, "core_name": "RAVI KUMAR" });
+    let path = format!("/v1/accounts/{account}/link-savings");
+    let _linked: Value = bank.client().post(&path, &passbook).unwrap();
+    let ravi = driver.open(PHONE, true).unwrap();
+    log_in_by_link(&ravi, &link);
+    let enter = |rupees: &str| {
+        click_link(&ravi, "Savings");
+        ravi.write("#sum", rupees).unwrap();
+    };
+
+    core.set_approvals(true);
+    enter("70");
+    ravi.press("Take ₹70 from savings").unwrap();
+    ravi.sees("do not repeat it").unwrap();
+    click_link(&ravi, "Done");
+    ravi.sees("Latest transfers").unwrap();
+    enter("70");
+    ravi.sees("An earlier transfer of ₹70 is still pending").unwrap();
+    ravi.sees("Take another ₹70").unwrap();
+    save_screenshot(&ravi, "portal-savings-repeat");
+    ravi.write("#type", "To savings").unwrap();
+    ravi.write("#sum", "00\u{e007}").unwrap();
+    ravi.sees("You have ₹1,000. That is not enough").unwrap();
+
+    assert_eq!(core.decide_all(false), 1);
+    refresh_latest_transfer(&bank);
+    ravi.run("location.hash = '#/'").unwrap();
+    ravi.reload().unwrap();
+    ravi.sees("staff did not approve it. The money is where it was").unwrap();
+    save_screenshot(&ravi, "portal-savings-failed");
 }
 
 #[test]
