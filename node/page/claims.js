@@ -135,7 +135,7 @@ const hear = (codes) => alone(async () => {
     const said = await ask("/v1/vouchers/read", { text }).catch(() => null);
     const [id, { code, outcome } = {}] = [said && idOf(said), said ?? {}];
     const before = changed.get(id) ?? records.get(id);
-    if (!said || (said.is_own && !before)) continue;
+    if (!said?.payee || (said.is_own && !before)) continue;
     if (!before) changed.set(id, { ...said, id, rank });
     else if (outcome && (!before.outcome || outcome === "again")) changed.set(id, { ...before, code, outcome, isLeft: false });
     // The box still lacks the answer.

@@ -40,8 +40,8 @@ fn refused(why: VoucherCodeError) -> Refusal {
 }
 
 /// Handles a voucher action and returns the code's details. `take` creates a claim from a scanned
-/// voucher, `sign` signs a paper voucher, or one bound to this device, over to a shop, and `read` verifies a claim
-/// or bank response before it is relayed.
+/// voucher, `sign` signs a paper voucher, or one bound to this device, over to a shop, and `read`
+/// verifies any code's signatures. A voucher that is not signed over yet has no `payee`.
 ///
 /// # Errors
 /// Fails if the code is unreadable, forged, expired or not valid for this device.
@@ -79,17 +79,22 @@ pub fn answer(
         ("read", code) => {
             code.verify(replica.trust(), author.bank).map(|()| code).map_err(refused)?
         }
-        _ => return Err(Refusal::conflict("this voucher is not bound to this phone")),
+        ("sign", _) => return Err(Refusal::conflict("this voucher is not bound to this phone")),
+        _ => return Err(Refusal::missing("the action must be `take`, `sign` or `read`")),
     };
-    let (number, until, payee, outcome) =
-        code.about().ok_or_else(|| refused(VoucherCodeError::Unread))?;
-    let voucher = if let Code::Claim(claim) = &code { Some(&claim.voucher) } else { None };
+    let (number, until, payee, outcome, voucher) = match &code {
+        Code::Paper(it, _) | Code::Bound(it) => (it.number, it.until, None, None, Some(it)),
+        Code::Claim(Claim { voucher: it, payee, .. }) => {
+            (it.number, it.until, Some(*payee), None, Some(it))
+        }
+        Code::Answer(it) => (it.number, it.until, Some(it.payee), Some(it.outcome), None),
+    };
     Ok(json!({
         "code": code.text(),
         "number": number.to_string(),
         "until": until,
-        "payee": payee.to_string(),
-        "is_own": payee == author,
+        "payee": payee.map(|it| it.to_string()),
+        "is_own": payee == Some(author),
         "outcome": outcome.map(|it| it.word()),
         "amount_minor": voucher.map(|it| it.amount.minor()),
         "is_bound": voucher.is_some_and(|it| it.is_bound),
