@@ -2,7 +2,7 @@
 
 import { openTable } from "/page/records.js";
 
-/** The open and returning vouchers, and the signatures of bound ones. Earlier releases used these keys in `localStorage`. */
+/** The vouchers, and the signatures of bound ones. Earlier releases used these keys in `localStorage`. */
 export const [OWN, SIGNED] = ["vouchers", "vouchers-signed"];
 
 const table = openTable("sheets", "own-vouchers");

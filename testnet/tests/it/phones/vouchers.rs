@@ -235,10 +235,19 @@ fn customer_and_staff_issue_vouchers() {
         asha.press("Make it").unwrap();
     };
     vouchers(&asha);
+    make("5001", false);
+    asha.sees("You have ₹5,000. That is not enough").unwrap();
+    asha.press("Back").unwrap();
     make("20", false);
     check_screen(&asha, "Keep it like cash", "voucher-paper");
     let short = asha.run("return document.querySelector('.bill code').innerText").unwrap();
     let message = copy_codes(&asha);
+    let read = format!(
+        "return import('/page/device.js').then(({{ ask }}) => ask('/v1/vouchers/read', {{ text: {} }}))
+            .then((it) => [it.amount_minor, it.payee])",
+        json!(message)
+    );
+    assert_eq!(ravi.run(&read).unwrap(), json!([2_000, null]));
     vouchers(&ravi);
     ravi.press("Type a short code").unwrap();
     ravi.write("input", short.as_str().unwrap()).unwrap();
@@ -248,6 +257,15 @@ fn customer_and_staff_issue_vouchers() {
     scan(&ravi, "Pay somebody", &message, "It is not new money");
     ravi.press("Done").unwrap();
 
+    // A voucher that has ended says how, and no longer shows its codes.
+    check_screen(&asha, "●●● Used", "voucher-used");
+    assert!(!asha.text().unwrap().contains(short.as_str().unwrap()));
+    asha.press("Done").unwrap();
+    make("15", false);
+    asha.run("window.confirm = () => true").unwrap();
+    asha.press("Take it back").unwrap();
+    check_screen(&asha, "✕ Cancelled", "voucher-cancelled");
+    asha.sees("its money returns on").unwrap();
     asha.press("Done").unwrap();
     make("30", true);
     asha.sees("scan the shop's code").unwrap();
@@ -262,6 +280,8 @@ fn customer_and_staff_issue_vouchers() {
     ravi.run("document.querySelector('.dock > :last-child').click()").unwrap();
     ravi.write("input[type=file]", picture.to_str().unwrap()).unwrap();
     check_screen(&ravi, "The money is on your account", "voucher-paid");
+    asha.until(|| Ok(asha.text()?.matches("· Used").count() == 2), "two used vouchers").unwrap();
+    save_screenshot(&asha, "vouchers-ended");
 
     let meera = log_in_staff(bank.client(), &driver, ("meera", "reviewer"), (1280, 800), false);
     let all: Value = bank.client().get("/v1/accounts?search=Ravi").unwrap();
