@@ -2,7 +2,7 @@
 
 /** Where the bills that the bank collects are noted, by their references: only this phone knows what they are for. */
 export const BILLS = "bills";
-/** Storage key of unread reminders and failed collections. */
+/** Storage key of unread reminders and outcomes. */
 export const NOTICES = "group-notices";
 
 const load = () => import("/page/groups/app.js");

@@ -8,7 +8,7 @@ import { Amounts } from "/page/groups/amounts.js";
 import { Bill, NewBill, Shop } from "/page/groups/bill.js";
 import { show, tend as tendBoards } from "/page/groups/boards.js";
 import { Changes } from "/page/groups/changes.js";
-import { Collect, standing, useHolds } from "/page/groups/hold.js";
+import { Collect, balanceOf, isShareHeld, standing, useHolds } from "/page/groups/hold.js";
 import { markRead } from "/page/groups/notices.js";
 import { AddGuest, LateJoiner, NewRefund, canTakeOver, takeOver } from "/page/groups/participants.js";
 import { Field, News, Screen, nameOf, useTrying } from "/page/groups/parts.js";
@@ -52,13 +52,13 @@ function List({ balance: { currency }, open, go }) {
   const { found: [groups, snapshots = []] = [], failed } = useStored(() => Promise.all([store.all(), store.snapshots()]));
   const row = ({ id, name, people, last }) => {
     const snapshot = snapshots.find((it) => it.id === id);
-    const minor = snapshot ? ownBalance(snapshot) : 0;
+    const { minor, held } = snapshot ? balanceOf(snapshot) : { minor: 0 };
     const about = snapshot?.isFormer ? [say("g-former")] : [people > 1 ? say("g-so-many", { count: people }) : say(people ? "g-only-you" : "g-joining"), last];
     return html`<button key=${id} class="entry" onClick=${() => open("Group", { id })}><b class="initial" aria-hidden="true">${initial(name)}</b>
       <span class="who">${name}</span><b class="much">${minor !== 0 && money(Math.abs(minor), currency)}</b>
-      <span class="who soft small">${about.filter(Boolean).join(" · ")}</span><span class="small right">${snapshot && (minor !== 0 || (last && people > 1 && snapshot.summary.bills.every((it) => it.late_joiners.length === 0))) && balanceLabel(minor)}</span></button>`;
+      <span class="who soft small">${about.filter(Boolean).join(" · ")}</span><span class="small right">${snapshot && (minor !== 0 || (last && people > 1 && snapshot.summary.bills.every((it) => it.late_joiners.length === 0))) && balanceLabel(minor, held)}</span></button>`;
   };
-  const totals = [-1, 1].map((side) => total(snapshots.map(ownBalance).filter((it) => Math.sign(it) === side))).filter(Boolean);
+  const totals = [-1, 1].map((side) => total(snapshots.map((it) => balanceOf(it).minor).filter((it) => Math.sign(it) === side))).filter(Boolean);
   const way = ([icon, text]) => html`<p><${Icon} name=${icon} />${say(text)}</p>`;
   return html`<${Screen} title=${say("groups")} problem=${failed?.message} back=${goBack} button=${html`<button class="do" onClick=${() => open("Enter")}>${say("g-new")}</button>`}>
     ${totals.length > 0 && html`<div class="totals">${totals.map((minor) => html`<${Balance} minor=${minor} currency=${currency} />`)}</div>`}
@@ -101,7 +101,7 @@ function Group(all) {
   if (group.is_waiting) return html`<${Screen} title=${group.name} problem=${problem} back=${back}><p class="lead" role="status">${say("g-waiting")}</p><p>${say("g-waiting-why")}</p><${News} ...${all} isUnsent=${false} />${forget}</${Screen}>`;
   const people = group.members.filter((it) => !it.is_gone);
   const net = (minor) => (minor ? say(minor > 0 ? "g-you-lent" : "g-you-borrowed", { sum: money(Math.abs(minor), currency) }) : "");
-  const balance = html`<${Balance} minor=${ownBalance(all)} currency=${currency}><div class="choices">
+  const balance = html`<${Balance} ...${balanceOf(all)} currency=${currency}><div class="choices">
     <button class="or" onClick=${() => open("Settle", { id })}>${say(summary.transfers.length > 0 ? "g-settle" : "g-balances")}</button></div></${Balance}><${Duplicates} ...${all} trying=${trying} />`;
   const changes = html`<button class="text" onClick=${() => open("Changes", { id })}>${say("g-changes")}</button>`;
   if (isFormer) {
@@ -118,8 +118,9 @@ function Group(all) {
     if (bill.is_refund) return `${shortDay(bill.at)} · ${say("g-refund-to", { name: nameOf(group, Object.keys(bill.due)[0]) })}`;
     return holds[bill.reference] || !payers || (bill.is_asked && !bill.hold) ? standing(holds[bill.reference], bill) : `${shortDay(bill.at)} · ${say("g-paid-by", { name: payers })}`;
   };
+  const isPaid = (bill) => isShareHeld(all, bill) || (bill.net[group.me] < 0 && !bill.due[group.me]);
   const row = (bill) => html`<button key=${bill.id} class="entry line" onClick=${() => open("Bill", { id, billId: bill.id })}><span class="who">${bill.title}</span><b class="much">${bill.is_refund && "+ "}${money(bill.minor, currency)}</b>
-    <span class="who soft small">${status(bill)}</span><span class="small right">${bill.hold?.state === "paid" ? shortDay(bill.at) : bill.is_refund ? "" : net(bill.net[group.me])}</span></button>`;
+    <span class="who soft small">${status(bill)}</span><span class="small right">${bill.hold?.state === "paid" ? shortDay(bill.at) : bill.is_refund ? "" : isPaid(bill) ? say("g-has-paid-share") : net(bill.net[group.me])}</span></button>`;
   return html`<${Screen} title=${group.name} corner=${changes} problem=${problem} back=${back} button=${html`<button class="do" onClick=${() => open("NewBill", { id })}>${say("g-new-bill")}</button>`}>
     <${LateJoiner} ...${all} trying=${trying} />
     ${summary.bills.length > 0 && people.length < 2 && ownBalance(all) === 0 ? html`<p class="note">${say("g-alone-in-bills")}</p>`

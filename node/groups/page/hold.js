@@ -4,10 +4,11 @@ import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { ask } from "/page/device.js";
 import { Screen, nameOf, useTrying } from "/page/groups/parts.js";
 import { act, note, recall } from "/page/groups/store.js";
-import { isGuest, total } from "/page/groups/summary.js";
+import { accountOf, isGuest, total } from "/page/groups/summary.js";
 import { why } from "/page/online.js";
 import { Gap, Seal, Sum } from "/page/parts.js";
 import { ReceiptLink } from "/page/receipts.js";
+import { wallet } from "/page/wallet.js";
 import { bankNow, clock, day, money, say, shortDay } from "/page/words.js";
 
 /** What the bank has said last of each bill, by its reference. */
@@ -66,6 +67,31 @@ export async function reportHolds({ id, summary }, isOnline) {
   }
 }
 
+/**
+ * The shares of a bill that the bank holds or has paid out, and that the group's balances do not count yet. The wallet's own history
+ * knows of its share before the bank is asked about the bill, and without a network.
+ */
+function heldShares({ reference, hold: reported }, device) {
+  const hold = progress(reported) > progress(holds[reference]) ? reported : holds[reference];
+  if (reported?.state === "paid" || !isRunning(hold)) return [];
+  const hasPaid = wallet.fromAccount.some((it) => it.hold === reference && it.direction === "out" && it.held_until === hold.expires && !it.returned_minor);
+  return hold.shares.filter((it) => it.from !== hold.to_device && (it.is_paid || (hasPaid && it.from === device))).map((it) => ({ ...it, to: hold.to_device }));
+}
+
+/** Whether this member has paid their share of a bill into its collection. */
+export function isShareHeld({ group, summary }, bill) {
+  const { device } = accountOf(summary, group.me) ?? {};
+  return heldShares(bill, device).some((it) => it.from === device);
+}
+
+/** A member's balance, with the shares that the bank has `held` counted as paid. A bill that is owed to a shop is in nobody's balance. */
+export function balanceOf({ group, summary }, member = group.me) {
+  const { device, balance = 0 } = accountOf(summary, member) ?? {};
+  const shares = summary.bills.flatMap((it) => heldShares(it, accountOf(summary, group.me)?.device));
+  const held = total(shares.filter(({ from, to }) => from === device && summary.accounts.some((it) => it.device === to)).map((it) => it.amount_minor));
+  return { minor: balance + held, held };
+}
+
 /** A hold that this phone knows only from another member's report. */
 function reported({ reference, hold, to }, { summary, balance: { currency } }) {
   const name = summary.accounts.find((it) => it.device === hold.to_device)?.name ?? to?.name ?? say("g-the-shop");
@@ -99,7 +125,12 @@ export function useHolds(bills, all, closely) {
     };
   }, [wanted.join(), isReached(all)]);
   useEffect(() => { reportHolds(all, false).catch(() => {}); }, [known]);
-  return Object.fromEntries(bills.map((it) => [it.reference, progress(it.hold) > progress(known[it.reference]) ? reported(it, all) : known[it.reference]]));
+  const { device } = accountOf(all.summary, all.group.me) ?? {};
+  const latest = (bill) => {
+    const hold = progress(bill.hold) > progress(known[bill.reference]) ? reported(bill, all) : known[bill.reference];
+    return hold && isShareHeld(all, bill) ? { ...hold, shares: hold.shares.map((it) => (it.from === device ? { ...it, is_paid: true } : it)) } : hold;
+  };
+  return Object.fromEntries(bills.map((it) => [it.reference, latest(it)]));
 }
 
 const payer = (group, { from }) => nameOf(group, group.members.findLast((it) => it.device === from)?.id);
@@ -159,7 +190,7 @@ export function Held(all) {
   const end = trying(() => confirm(say("g-end-sure")) && atCounter(`/v1/holds/${reference}/cancel`, {}));
   const told = (all) => all.map((it) => `${it.from} ${it.amount_minor}`).sort().join();
   const line = (it) => html`<${Line} name=${payer(group, it)} minor=${it.amount_minor} currency=${currency}>
-    <span hidden=${isOpen && hold.isReported} class="small ${it.is_paid ? "sure" : "soft"}">${it.is_paid ? `✓ ${say(it.from === hold.to_device ? "g-own-share" : isOpen ? "g-is-held" : "g-has-paid")}` : `◔ ${say("g-not-yet")}`}</span></${Line}>`;
+    <span hidden=${isOpen && hold.isReported && !it.is_paid} class="small ${it.is_paid ? "sure" : "soft"}">${it.is_paid ? `✓ ${say(it.from === hold.to_device ? "g-own-share" : isOpen ? "g-is-held" : "g-has-paid")}` : `◔ ${say("g-not-yet")}`}</span></${Line}>`;
   const button = mine && isReached(all) && html`<button class="do" onClick=${pay}>${say("g-pay", { sum: money(mine.amount_minor, currency) })}</button>`;
   return html`<${Screen} title=${bill.title} problem=${problem} back=${back} button=${button}>
     <div class="steps" role="status"><${Sum} kind="less" minor=${hold.amount_minor} currency=${currency} /><p class="lead ${isOpen ? "" : "sure"}">${standing(hold, bill, group)}</p>

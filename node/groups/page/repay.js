@@ -3,6 +3,7 @@
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { ask } from "/page/device.js";
 import { family, offlineFeature } from "/page/family.js";
+import { balanceOf } from "/page/groups/hold.js";
 import { Screen, nameOf, typed, useTrying } from "/page/groups/parts.js";
 import { memoPrefix, newMemo, recordPayments } from "/page/groups/reconcile.js";
 import { paymentWords } from "/page/groups/settle.js";
@@ -55,7 +56,7 @@ export function Cash(props) {
     if (isFormer && ![from, to].includes(group.me)) throw new Error(say("g-outside"));
     const recent = summary.payments.filter((it) => it.counts && it.at > Date.now() / 1000 - RECENT_S);
     const isRepeat = recent.some((it) => it.from === from && it.to === to && it.minor === minor);
-    const warning = isRepeat ? "g-again-sure" : minor > -(accountOf(summary, from)?.balance ?? 0) && "g-more-sure";
+    const warning = isRepeat ? "g-again-sure" : minor > -balanceOf(props, from).minor && "g-more-sure";
     if (warning && !confirm(say(warning, paymentWords(props, { from, to, minor })))) return;
     await act({ cash: { from, to, minor } });
     back();

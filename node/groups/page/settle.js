@@ -1,8 +1,9 @@
 // Balances, the payments that settle them, and the payments made so far.
 
 import { html } from "/page/vendor/preact.js";
+import { balanceOf, useHolds } from "/page/groups/hold.js";
 import { News, Screen, nameOf, useTrying } from "/page/groups/parts.js";
-import { accountOf, hasFailed, isGuest, ownBalance } from "/page/groups/summary.js";
+import { accountOf, hasFailed, isGuest } from "/page/groups/summary.js";
 import { Seal, Sum } from "/page/parts.js";
 import { platform } from "/page/platform.js";
 import { money, say, shortDay } from "/page/words.js";
@@ -13,14 +14,14 @@ import { money, say, shortDay } from "/page/words.js";
  * @typedef {import("./summary.js").Payment} Payment
  */
 
-/** @param {number} minor */
-export const balanceLabel = (minor) => say(minor > 0 ? "g-you-are-owed" : minor < 0 ? "g-you-owe" : "g-settled");
+/** @type {(minor: number, held?: number) => string} */
+export const balanceLabel = (minor, held = 0) => say(minor > 0 ? "g-you-are-owed" : minor < 0 ? "g-you-owe" : held > 0 ? "g-has-paid-share" : "g-settled");
 
-/** @param {{ minor: number, currency: string, children?: unknown }} props */
-export const Balance = ({ minor, currency, children }) => html`<div class="steps owed" role="status">
-  ${minor === 0 ? html`<p class="lead sure">✓ ${balanceLabel(0)}</p>`
+/** @param {{ minor: number, held?: number, currency: string, children?: unknown }} props */
+export const Balance = ({ minor, held = 0, currency, children }) => html`<div class="steps owed" role="status">
+  ${minor === 0 ? html`<p class="lead ${held > 0 ? "" : "sure"}">${held > 0 ? "◔" : "✓"} ${balanceLabel(0, held)}</p>`
     : html`<p><span class="small">${balanceLabel(minor)} </span><${Sum} kind="less" minor=${Math.abs(minor)} currency=${currency} /></p>`}
-  ${children}</div>`;
+  ${held > 0 && html`<p class="small">${say("g-share-held", { sum: money(held, currency) })}</p>`}${children}</div>`;
 
 /** @type {(props: ScreenProps, payment: { from: string, to: string, minor: number }) => Record<string, string>} */
 export const paymentWords = ({ group, balance }, { from, to, minor }) =>
@@ -74,18 +75,21 @@ function PaymentRow(props) {
 export function Settle(props) {
   const { id, group, summary: { accounts, transfers, payments, bills }, isFormer, balance: { currency }, act, open } = props;
   const [problem, trying] = /** @type {Trying} */ (useTrying());
+  useHolds(bills, props);
   const own = transfers.filter((it) => [it.from, it.to].includes(group.me));
   const debts = isFormer ? own : [...new Set([...own, ...transfers])];
   const collecting = bills.filter(({ is_asked: isAsked, hold }) => isAsked && !hasFailed(hold) && (!hold || hold.state === "open"));
   const isSettled = transfers.length === 0 && accounts.every((it) => it.balance === 0) && collecting.every((it) => it.hold)
     && payments.every((it) => it.state !== "pending");
   const clear = trying(() => confirm(say("g-clear-sure")) && act("clear"));
-  const balances = accounts.filter((it) => !it.is_gone || it.balance !== 0).map((it) => html`<li key=${it.id} class="part">
-    <${Seal} name=${it.name} /><span class="who">${nameOf(group, it.id)}</span><span class="small">
-      ${say(it.balance > 0 ? "g-is-owed" : it.balance < 0 ? "g-owes" : "g-settled", { sum: money(Math.abs(it.balance), currency) })}</span></li>`);
+  const balances = accounts.filter((it) => !it.is_gone || it.balance !== 0).map(({ id: member, name }) => {
+    const { minor, held } = balanceOf(props, member);
+    return html`<li key=${member} class="part"><${Seal} name=${name} /><span class="who">${nameOf(group, member)}</span><span class="small">
+      ${say(minor > 0 ? "g-is-owed" : minor < 0 ? "g-owes" : held > 0 ? "g-is-held" : "g-settled", { sum: money(Math.abs(minor), currency) })}</span></li>`;
+  });
   const newestFirst = [...payments].sort((one, other) => other.at - one.at);
   return html`<${Screen} title=${say("g-settle")} problem=${problem} back=${() => open("Group", { id })}>
-    <${Balance} minor=${ownBalance(props)} currency=${currency} /><${Duplicates} ...${props} trying=${trying} />
+    <${Balance} ...${balanceOf(props)} currency=${currency} /><${Duplicates} ...${props} trying=${trying} />
     ${collecting.length > 0 && html`<p class="note">${say("g-left-out", { bills: collecting.map((it) => it.title).join(", ") })}</p>`}
     ${bills.some((it) => it.is_disputed) && html`<p class="note problem">${say("g-choose-first")}</p>`}
     ${debts.map((it) => html`<${Debt} key=${it.from + it.to} ...${props} trying=${trying} transfer=${it} />`)}

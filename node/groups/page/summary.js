@@ -6,7 +6,8 @@
  * @typedef {Member & { ids: string[], balance: number, code: string, has_balances: boolean }} Account
  * @typedef {{ from: string, to: string, minor: number, reminded_at: number | null }} Transfer
  * @typedef {Record<string, number>} Amounts Minor units, by member.
- * @typedef {{ attempt: number, state: string, to_device?: string, shares: { from: string, has_declined: boolean }[] }} Hold
+ * @typedef {{ attempt: number, state: string, expires: number, to_device?: string,
+ *   shares: { from: string, amount_minor: number, has_declined: boolean }[] }} Hold
  * @typedef {{ id: string, reference: string, title: string, at: number, minor: number, is_asked: boolean, is_disputed: boolean,
  *   is_settling: boolean, is_refund: boolean, late_joiners: string[],
  *   payers: Amounts, net: Amounts, due: Amounts, hold: Hold | null }} Expense

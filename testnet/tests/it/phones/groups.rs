@@ -163,12 +163,23 @@ fn shared_bill_survives_conflicting_edits_and_declined_share() {
         phone.sees("Open the bill").unwrap();
     }
     check_screen(kiran, "Held by the bank until all have paid", "groups-held");
+    // A share that the bank holds is no longer owed, even without a network.
+    meenas.close();
+    open_groups(meena);
+    meena.sees("You have paid").unwrap();
+    meena.press("Friday").unwrap();
+    check_screen(meena, "The bank holds your ₹250", "groups-share-held");
+    assert!(!meena.text().unwrap().contains("You owe"));
+    meenas.reopen();
     open_bill(dev, "Dinner");
     check_screen(dev, "3 of 5 have paid", "groups-paying");
     assert_eq!(total_held(&bank), 50_000);
     dev.press("I will not pay this").unwrap();
     check_screen(asha, "Dev said no.", "groups-refused");
     kiran.sees("your share came back").unwrap();
+    meena.sees("You owe").unwrap();
+    meena.reload().unwrap();
+    meena.sees("“Dinner” (₹1,250) was not collected: somebody said no").unwrap();
     assert_eq!(total_held(&bank), 0);
 
     // Dev had only tea, so split the bill by item and collect again.
@@ -208,6 +219,7 @@ fn shared_bill_survives_conflicting_edits_and_declined_share() {
     for (phone, sum) in [(asha, "₹5,950"), (kiran, "₹4,700"), (dev, "₹4,950")] {
         assert_balance(phone, sum);
     }
+    kiran.sees("“Dinner” (₹1,250) is collected and paid").unwrap();
 }
 
 #[test]
