@@ -55,7 +55,9 @@ impl Engine {
         replica.begin_load();
         // Sort the items so that the banks' signed timestamps (bulletins) are applied last.
         // Otherwise which records expire would depend on the load order.
-        decoded.order_by(rank);
+        // Of two entries with one sequence number, the wallet's was processed before the other came.
+        let is_kept = |item: &Item| wallet.as_ref().is_some_and(|it| it.keeps(&Key::of(item)));
+        decoded.order_by(|item| (rank(item), !is_kept(item)));
         let mut held = SortedSet::new();
         for item in decoded {
             // Skip items that no stored certificate validates. The first write deletes them.
