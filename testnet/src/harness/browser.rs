@@ -195,7 +195,8 @@ impl Driver {
             format!("--window-size={width},{height}"),
         ];
         arguments.extend_from_slice(rules);
-        arguments.extend(dark.then(|| "--force-dark-mode".to_owned()));
+        // The headless shell ignores `--force-dark-mode`.
+        arguments.extend(dark.then(|| "--blink-settings=preferredColorScheme=0".to_owned()));
         if let Some(film) = film {
             // Grant camera access without a prompt.
             arguments.push("--use-fake-ui-for-media-stream".to_owned());
