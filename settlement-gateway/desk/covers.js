@@ -18,7 +18,7 @@ export function DeviceCover({ device: { id: author, account, currency, frozen } 
     [say("field-ceiling_minor"), money(cover.ceiling_minor, currency)],
     [say("field-per_payer_minor"), money(cover.per_payer_minor, currency)],
     [say("cover-used"), money(cover.used_minor, currency)],
-    [say("cover-sales-until"), cover.ceiling_minor > 0 && html`<${Moment} at=${cover.accept_until} />`],
+    [say("cover-sales-until"), cover.ceiling_minor > 0 && !frozen && html`<${Moment} at=${cover.accept_until} />`],
     [say("claims-until"), cover.ceiling_minor > 0 && html`<${Moment} at=${cover.present_by} />`],
   ];
   return html`<h2>${say("cover")}</h2>${facts ? html`<${Facts} of=${facts} />` : html`<p class="soft">${say("no-cover")}</p>`}
