@@ -13,24 +13,65 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// The owner's money (`GET /v1/wallet/balance`).
+/// The owner's money (`GET /v1/wallet/balance`). Each unit of it is in one of `can_pay_minor`,
+/// `coming_minor`, `set_aside` and `owed_minor`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 pub struct WalletBalance {
-    /// The offline limit.
+    /// What the owner can pay with a network: `last_known_minor`, or else the rest of the limit.
+    #[serde(default)]
+    pub can_pay_minor: u64,
+    /// Accepted offline payments that have not reached the account, and money that is moving
+    /// between the account and this device's limit.
+    #[serde(default)]
+    pub coming_minor: u64,
+    /// Whether `coming_minor` has late payments in full, of which the account may have had a part.
+    /// Only a refresh tells.
+    #[serde(default)]
+    pub coming_is_upper_bound: bool,
+    /// The owner's money that this device cannot pay, as of the last refresh.
+    #[serde(default)]
+    pub set_aside: Vec<SetAside>,
+    /// What debts, late offline payments and pending refunds will take from the account.
+    pub owed_minor: u64,
+    /// The late payments in `owed_minor` that the bank has yet to hear of.
+    pub unreported_minor: u64,
+    /// The offline limit, which is a part of `can_pay_minor`.
     pub offline: Balance,
     /// The funds for online payments, which hold directly after a refresh. Null before the first.
     pub online: Option<AccountFunds>,
-    /// The spendable amount at the last refresh or in the bank's last notice, less what the device
-    /// has paid since, and at least the rest of the offline limit. Null before the first of those.
+    /// The spendable amount at the last refresh or in the bank's last notice, with what the device
+    /// has paid and seen settled since, and at least the rest of the offline limit. Null before the
+    /// first of those.
     pub last_known_minor: Option<u64>,
     /// When the bank gave that figure, in Unix seconds, to within an hour.
     #[serde(default)]
     pub last_known_at: Option<u64>,
-    /// The amount that late offline payments will take from the account. It is not spendable.
-    pub owed_minor: u64,
-    /// The part of `owed_minor` that the bank has yet to hear of.
-    pub unreported_minor: u64,
+}
+
+/// Money that the bank keeps apart from the account's balance.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+pub struct SetAside {
+    /// The amount, in minor units.
+    pub amount_minor: u64,
+    /// What it is kept for.
+    pub reason: SetAsideReason,
+    /// When the unspent part returns at the latest, in Unix seconds. Null for a device in use.
+    pub until: Option<u64>,
+}
+
+/// What money is set aside for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum SetAsideReason {
+    /// The limit of a lost, replaced or blocked device.
+    StoppedDevice,
+    /// The limit of another device of the account.
+    OtherDevice,
+    /// A share of a bill, an order that is not captured yet, or a payment under review.
+    Hold,
 }
 
 /// Where the device has a payment from.

@@ -79,6 +79,10 @@ pub struct PaymentCover {
     /// When the payer signed it, by their clock, if that was over an hour before it arrived.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signed_at: Option<u64>,
+    /// Whether this is a refund that waits for money on the refunder's account, or has failed for
+    /// lack of it.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub needs_funds: bool,
 }
 
 /// A [`Payment`] with its cover, as the API returns it.

@@ -1,11 +1,12 @@
 //! The wallet's money rules, served below `/v1/wallet` to the page, the commands and a bank's own
 //! app.
 //!
-//! `funds` has the spendable balance, `lines` the device's copy of the account's payments, and
-//! `history` the one list of those and the device's own. `payments` pays once by either route, and
-//! `submissions` stores each online payment before it is sent. All state is in the engine's
-//! [notes](hundi_engine::notes).
+//! `figures` has the balance, and `funds` moves money from the limit to the account. `lines` is the
+//! device's copy of the account's payments, and `history` the one list of those and the device's
+//! own. `payments` pays once by either route, and `submissions` stores each online payment before it
+//! is sent. All state is in the engine's [notes](hundi_engine::notes).
 
+mod figures;
 mod funds;
 mod history;
 mod import;
@@ -66,11 +67,12 @@ pub(crate) fn routes<D: Driver>(driver: D) -> D {
 
 async fn refresh(host: Host, Refresh { only, brief }: Refresh) -> Result<Refreshed, WalletError> {
     let mut refreshed = Refreshed::default();
-    if only != Some(RefreshPart::Payments) {
-        refreshed.account = (!brief).then_some(funds::fetch_account(&host, None).await?);
-    }
+    // The account's figures include the holds among the lines.
     if only != Some(RefreshPart::Account) {
         lines::fetch_new(&host).await?;
+    }
+    if only != Some(RefreshPart::Payments) {
+        refreshed.account = (!brief).then_some(funds::fetch_account(&host, None).await?);
     }
     refreshed.cursor = host.read(|it| Ok(it.engine.notes().cursor().to_string())).await?;
     Ok(refreshed)

@@ -2,16 +2,23 @@
 
 use crate::duration::in_words;
 use crate::money::{in_major_units, show};
+use hundi_engine::Engine;
 use hundi_engine::output::{PayError, SignError, WalletUnavailable};
 use hundi_engine::wallet::{PaymentState, PaymentView, Purpose};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::receipt::PayeeVerdict;
+use hundi_ledger::replica::Shelf;
 use hundi_ledger::request::named::ReadRequestError;
 use hundi_ledger::request::{ParseRequestError, PaymentRequest};
 
 /// The reason for a late payment that is the payer's debt. Earlier wallet pages look for its first word.
 const OWED: &str = "owed: it reached the bank late, and waits for funds or staff";
+
+/// The reason for a refund that has waited for money in vain.
+pub(crate) const UNFUNDED: &str = "the refunding account lacked the money for eight days";
+/// The bank rejects an unfunded refund after eight days. An earlier rejection has another cause.
+const UNFUNDED_SECONDS_MIN: u32 = 7 * 86_400;
 
 /// The error code of a wallet that signs nothing, because it is a copy.
 pub(crate) const COPIED: &str = "copied";
@@ -39,6 +46,23 @@ pub(crate) fn reason(view: &PaymentView, is_proven: bool) -> Option<String> {
     let by_bank = if asks { explain_limit_outcome } else { explain_payment_outcome };
     let decided = decided.or_else(|| view.outcome.and_then(by_bank));
     decided.map(str::to_owned).or_else(|| view.not_now.map(|reason| reason.to_string()))
+}
+
+/// Whether a refund from the account waits for money there, or was rejected for lack of it.
+pub(crate) fn needs_funds(engine: &Engine, shelf: &dyn Shelf, view: &PaymentView) -> bool {
+    let Purpose::Refund { original } = view.purpose else { return false };
+    let is_paid =
+        || engine.payment(&original, shelf).is_some_and(|it| it.state == PaymentState::Settled);
+    view.is_unpromised
+        && match view.state {
+            PaymentState::Signed | PaymentState::Delivered | PaymentState::Received => true,
+            PaymentState::Rejected => {
+                view.outcome == Some(Outcome::RejectedRefund)
+                    && view.outcome_at >= view.signed_at.checked_add(UNFUNDED_SECONDS_MIN)
+                    && is_paid()
+            }
+            _ => false,
+        }
 }
 
 /// Whether a contested entry is late. A refund of a late payment waits with it, whatever its own
@@ -131,7 +155,7 @@ fn explain_payment_outcome(outcome: Outcome) -> Option<&'static str> {
         Outcome::RejectedFrozen => "the payer was frozen, and the payee's device knew it",
         Outcome::RejectedUnopened => "the bank could not read it in time",
         Outcome::RejectedRefund => {
-            "it refunds more than was paid, or a payment that was never made"
+            "the sale was not paid or is already refunded, or the refunding phone was stopped"
         }
         Outcome::RejectedRefused => "the payee refused it",
         Outcome::RejectedKind => "the bank does not know this kind of payment",

@@ -5,7 +5,9 @@ use crate::multi_part::merge_parts;
 use crate::pager::Pager;
 use crate::pasted;
 use crate::payment::{self, first_part, is_payer_proven};
-use crate::reason::{pay_error_code, pay_error_message, reason, request_error_code};
+use crate::reason::{
+    UNFUNDED, needs_funds, pay_error_code, pay_error_message, reason, request_error_code,
+};
 use crate::village_box::BoxName;
 use crate::{Refusal, app, cover};
 use core::ops::Range;
@@ -19,8 +21,8 @@ use hundi_api::wallet::{
 };
 use hundi_engine::ask::{self, Ask};
 use hundi_engine::output::{RefundError, RequestError};
-use hundi_engine::wallet::{GrantView, PaymentAssurance, PaymentView, Purpose};
-use hundi_engine::{Answer, Command, Engine};
+use hundi_engine::wallet::{GrantView, PaymentAssurance, PaymentState, PaymentView, Purpose};
+use hundi_engine::{Answer, Command, Engine, display_name};
 use hundi_ledger::codec::{List, Text, TextError};
 use hundi_ledger::id::{Hash, RequestId};
 use hundi_ledger::limits::MEMO_BYTES_MAX;
@@ -226,7 +228,7 @@ pub fn read_request(
     let trust = engine.replica().trust();
     let signed = grant.and_then(|grant| trust.verify(Item::Grant(grant)).ok());
     let name = signed.and_then(|item| match item {
-        VerifiedItem::Grant(grant) => grant.display_name.as_deref().map(str::to_owned),
+        VerifiedItem::Grant(grant) => grant.display_name.as_deref().map(display_name::unpack),
         _ => None,
     });
     Ok(DecodedRequest {
@@ -488,6 +490,10 @@ fn covered_row(engine: &Engine, shelf: &dyn Shelf, view: &PaymentView) -> Covere
     let left_out = whole.as_ref().and_then(|it| it.total_minor.checked_sub(row.amount_minor));
     cover.shortfall_minor = left_out.filter(|it| *it > 0);
     cover.signed_at = Some(view.signed_at.into()).filter(|at| at + CLOCK_ERROR_SECONDS < row.time);
+    cover.needs_funds = needs_funds(engine, shelf, view);
+    if cover.needs_funds && view.state == PaymentState::Rejected {
+        row.reason = Some(UNFUNDED.to_owned());
+    }
     if let Some(refusal) = refusal.filter(|_| row.state != "settled") {
         row.reason = Some(format!("the bank refused the claim: {refusal}"));
     }

@@ -22,20 +22,6 @@ pub(super) fn refresh(client: &Client) -> bool {
     phone.is_some_and(|it| it.online) && client.post::<Done>("/v1/wallet/refresh", &all).is_ok()
 }
 
-/// Returns the device's own pending payments.
-pub(super) fn pending(client: &Client) -> Result<Response<CoveredHistory>, Failure> {
-    Ok(client.get("/v1/wallet/payments?source=device&archive=0&status=pending")?)
-}
-
-/// Returns the total of the device's incoming money that waits for one of the `reasons`.
-pub(super) fn pending_minor(history: &CoveredHistory, reasons: &[StatusReason]) -> u64 {
-    // Only an entry that the device holds has a deadline.
-    let own = history.payments.iter().filter(|it| it.payment.claim_until > 0);
-    let received = own.filter(|it| it.payment.direction == "in").filter_map(|it| it.whole.as_ref());
-    let waiting = received.filter(|it| it.status_reason.is_some_and(|it| reasons.contains(&it)));
-    waiting.map(|it| it.pending_minor).fold(0, u64::saturating_add)
-}
-
 /// With `is_own_json`, lists only the device's own payments, which is what scripts expect.
 pub(super) fn history(client: &Client, is_own_json: bool) -> Result<Report, Failure> {
     refresh(client);

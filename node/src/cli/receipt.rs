@@ -1,7 +1,6 @@
 //! The `receipt` command: shows the bank's receipt for an online payment, or accepts a payer's.
 
 use super::account::{TEXT_MAX, sanitise};
-use super::wallet::ONLINE_ID_DIGITS;
 use anyhow::anyhow;
 use hundi_api::Done;
 use hundi_api::app::RecordedReceipt;
@@ -13,6 +12,9 @@ use hundi_node::command_line::{Failure, Report};
 use hundi_node::pasted::{pasted_whole, without_dashes};
 use hundi_node::{duration, money, qr};
 use serde_json::json;
+
+/// Hexadecimal digits in the ID of an online payment.
+const ONLINE_ID_DIGITS: usize = 32;
 
 /// Folder in which earlier releases kept one empty file per accepted payment, named by its ID.
 const ACCEPTED: &str = "receipts";

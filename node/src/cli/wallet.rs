@@ -3,11 +3,14 @@
 use super::history;
 use super::limit::describe_expiry;
 use hundi_api::Done;
-use hundi_api::app::{NewPayment, NewRefund, PaymentResult, RoutePreference, WalletBalance};
+use hundi_api::app::{
+    NewPayment, NewRefund, PaymentResult, RoutePreference, SetAside, SetAsideReason, Source,
+    WalletBalance, WalletPayment,
+};
+use hundi_api::cover::CoveredPayment;
 use hundi_api::mesh::DeviceTime;
-use hundi_api::payment::StatusReason;
 use hundi_api::wallet::{
-    self, Balance, History, Link, NewPaymentRequest, Payment, Refund, Request, Signed,
+    self, Balance, History, Link, NewPaymentRequest, Payment, Request, Signed,
 };
 use hundi_ledger::money::Currency;
 use hundi_ledger::request::PaymentRequest;
@@ -24,9 +27,6 @@ const WAIT: Duration = Duration::from_secs(2);
 
 /// Period in which an identical refund is treated as an accidental retry and rejected.
 const DUPLICATE_REFUND_WINDOW: Duration = Duration::from_secs(600);
-
-/// Hexadecimal digits in the ID of an online payment.
-pub(super) const ONLINE_ID_DIGITS: usize = 32;
 
 /// Prefix of a payment request's hint that the payee is reachable over Bluetooth.
 const BLE_HINT: &str = "ble:";
@@ -198,12 +198,13 @@ pub(super) fn refund(
     amount: Option<&str>,
     again: bool,
 ) -> Result<Report, Failure> {
-    let is_online = payment.len() == ONLINE_ID_DIGITS;
+    let read = || client.get::<WalletPayment>(&format!("/v1/wallet/payments/{payment}"));
+    let is_online = !read().is_ok_and(|it| it.source == Source::Device);
     if is_online {
         // Only the bank knows how much of it was refunded.
         history::refresh(client);
     }
-    let original: Payment = client.get(&format!("/v1/payments/{payment}"))?;
+    let original = read()?.row.payment;
     let currency = money::parse_currency(&original.currency).map_err(Failure::usage)?;
     let minor = amount.map(|amount| parse(amount, currency)).transpose()?;
     let before = original.returned_minor;
@@ -236,31 +237,25 @@ pub(super) fn refund(
         rest => format!("you can still refund {}\n", money::show(rest, currency)),
     };
     let sum = money::show(sum, currency);
-    let shown = |id: &str| format!("refunded {sum}\n{id}\n{rest}");
-    if is_online {
-        let key = Some(format!("refund/{payment}/{before}/{}", minor.unwrap_or(left)));
-        let refund = NewRefund { key, payment: original.id, amount_minor: minor };
-        let made: Response<PaymentResult> = client.post("/v1/wallet/refunds", &refund)?;
-        let row = &made.payment.row.payment;
-        let shown = match (made.resumed, row.state.as_str()) {
-            (true, _) => {
-                format!("this repeats an earlier refund, which is paid once\n{}\n", row.id)
-            }
-            (_, "held") => {
-                shown(&row.id) + "It is on its way: `history` shows when it has arrived.\n"
-            }
-            _ => shown(&row.id),
-        };
-        return Ok(Report::answered(shown, &made));
-    }
-    let refund = Refund {
-        payment: payment.to_owned(),
-        amount_minor: minor,
-        returned_minor: before,
-        ..Refund::default()
+    // A failed offline refund leaves `before` as it was, and may be signed anew.
+    let attempt = if is_online { String::new() } else { format!("/{}", Clock::system_ms()) };
+    let key = Some(format!("refund/{payment}/{before}/{}{attempt}", minor.unwrap_or(left)));
+    let refund = NewRefund { key, payment: original.id, amount_minor: minor };
+    let made: Response<PaymentResult> = client.post("/v1/wallet/refunds", &refund)?;
+    let CoveredPayment { payment: Payment { id, state, .. }, cover, .. } = &made.payment.row;
+    let shown = match state.as_str() {
+        _ if made.resumed => format!("this repeats an earlier refund, which is paid once\n{id}\n"),
+        _ if cover.needs_funds => format!(
+            "refunding {sum}\n{id}\n{rest}Your bank pays it if your account has the money within \
+             eight days.\n"
+        ),
+        "held" => format!(
+            "refunded {sum}\n{id}\n{rest}It is on its way: `history` shows when it has arrived.\n"
+        ),
+        _ => format!("refunded {sum}\n{id}\n{rest}"),
     };
-    let signed: Response<Signed> = client.post("/v1/refunds", &refund)?;
-    Ok(Report::answered(shown(&signed.id), &signed))
+    let signed = Signed { id: id.clone(), state: Some(state.clone()) };
+    Ok(if is_online { Report::answered(shown, &made) } else { Report::new(shown, json!(signed)) })
 }
 
 pub(super) fn close(client: &Client) -> Result<Report, Failure> {
@@ -281,34 +276,43 @@ pub(super) fn balance(client: &Client) -> Result<Report, Failure> {
         return Ok(Report::answered(shown, &balance));
     };
     let is_fresh = history::refresh(client);
-    let wallet = client.get::<WalletBalance>("/v1/wallet/balance").unwrap_or_default();
-    let whole = match wallet.online.filter(|_| is_fresh) {
-        Some(funds) => Some(("you have", funds.spendable_minor)),
-        None => wallet.last_known_minor.map(|minor| ("you have, last known", minor)),
+    let wallet: WalletBalance = client.get("/v1/wallet/balance")?;
+    let now = daemon_time(client);
+    let row = |name: &str, minor: u64, note: &str| {
+        format!("{name:<24}{:>16} {currency}{note}\n", money::show_number(minor, currency))
     };
-    let received = history::pending(client)?;
-    let waiting_for = |reasons: &[StatusReason]| history::pending_minor(&received, reasons);
-    let uncredited = waiting_for(&[StatusReason::Interbank]);
-    let rows = [
-        ("can pay now", balance.can_pay_in_parts_minor.max(balance.can_pay_now_minor)),
-        ("left of your limit", balance.left_minor),
-        ("sent, not settled", balance.promised_unsettled_minor),
-        ("received, verified", balance.received_verified_minor),
-        ("received, settled", balance.received_settled_minor.saturating_sub(uncredited)),
-    ];
-    let pending = [
-        ("received, not credited", uncredited),
-        ("received, contested", waiting_for(&[StatusReason::Debt, StatusReason::DoubleSpend])),
-    ];
-    let rows = whole.into_iter().chain(rows).chain(pending.into_iter().filter(|it| it.1 > 0));
-    let shown = String::from_iter(rows.map(|(name, minor)| {
-        format!("{name:<24}{:>16} {currency}\n", money::show_number(minor, currency))
-    }));
+    let mut shown = match wallet.last_known_minor {
+        Some(minor) => row(if is_fresh { "you have" } else { "you have, last known" }, minor, ""),
+        None => String::new(),
+    };
+    let coming =
+        if wallet.coming_is_upper_bound { "coming to you, at most" } else { "coming to you" };
+    shown += &row(coming, wallet.coming_minor, "");
+    for SetAside { amount_minor, reason, until } in &wallet.set_aside {
+        let name = match reason {
+            SetAsideReason::StoppedDevice => "set aside, stopped phone",
+            SetAsideReason::OtherDevice => "set aside, other phone",
+            SetAsideReason::Hold => "set aside, held",
+        };
+        let left = until.map(|it| format!("  for up to {}", in_words(it.saturating_sub(now))));
+        shown += &row(name, *amount_minor, &left.unwrap_or_default());
+    }
+    shown.extend((wallet.owed_minor > 0).then(|| row("you owe", wallet.owed_minor, "")));
+    shown += "\nWithout a network:\n";
+    shown += &row("can pay now", balance.can_pay_in_parts_minor.max(balance.can_pay_now_minor), "");
+    shown += &row("left of your limit", balance.left_minor, "");
+    shown += &row("sent, not settled", balance.promised_unsettled_minor, "");
     let news_at = wallet.last_known_at.filter(|_| !is_fresh);
-    let news = news_at.map(|at| in_words(daemon_time(client).saturating_sub(at)));
+    let news = news_at.map(|at| in_words(now.saturating_sub(at)));
     let news = news.map(|age| format!("Your bank's last news is from {age} ago.\n"));
     let shown = shown + &describe_expiry(client, &balance) + &news.unwrap_or_default();
-    Ok(Report::answered(shown, &balance))
+    let (mut fields, figures) = (json!(balance), json!(wallet));
+    for name in
+        ["can_pay_minor", "coming_minor", "coming_is_upper_bound", "set_aside", "owed_minor"]
+    {
+        fields[name] = figures[name].clone();
+    }
+    Ok(Report::new(shown, fields))
 }
 
 /// Returns the daemon's corrected time, in Unix seconds. Falls back to the system clock if the

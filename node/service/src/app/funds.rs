@@ -1,19 +1,17 @@
-//! The spendable balance: the account and this device's offline limit are one sum, and the device
-//! returns money from its limit when the account lacks it.
+//! The account and this device's offline limit are one sum: fetches the account's figures, and
+//! returns money from the limit when the account lacks it.
 
-use super::{Batch, parse, update};
+use super::{Batch, figures, parse, update};
 use crate::Refusal;
 use crate::flow::Host;
+use crate::money::show;
 use crate::routes::DeviceView;
 use crate::wallet;
 use hundi_api::Done;
 use hundi_api::app::{WalletBalance, WalletError};
-use hundi_api::routing::AccountFunds;
 use hundi_api::wallet::Recall;
-use hundi_engine::wallet::{PaymentState, PaymentView};
 use hundi_engine::{Engine, ask};
 use hundi_ledger::money::Amount;
-use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_ledger::replica::Shelf;
 use serde_json::{Value, json};
 
@@ -21,88 +19,15 @@ use serde_json::{Value, json};
 const ACCOUNT: &str = "account";
 /// Interval between checks of the account's balance, in milliseconds.
 pub(super) const PAUSE_MS: u64 = 1_000;
+/// How long a payment or refund waits for the account's balance, in milliseconds.
+pub(super) const BALANCE_TIMEOUT_MS: u64 = 5_000;
 /// How many pauses the link may take to bring entries to the bank. It syncs every 15 seconds.
 const LINK_PAUSES: usize = 40;
-
-/// The account at one moment, so that money in transit to or from the limit counts once.
-#[derive(Clone, Copy)]
-struct Snapshot {
-    balance: u64,
-    late_owed: u64,
-    /// The part of the bank's reserve that is for this device.
-    reserved: u64,
-}
-
-impl Snapshot {
-    fn read(stored: &Value) -> Option<Self> {
-        let minor = |field: &str| stored[field].as_u64().unwrap_or(0);
-        let balance = stored["balance"].as_u64()?;
-        Some(Self { balance, late_owed: minor("late_owed"), reserved: minor("reserved") })
-    }
-
-    /// Returns the funds, given what the device has left or is returning (`unspent`) and its late
-    /// payments that the bank has yet to hear of.
-    fn funds(self, unspent: u64, unreported: u64) -> AccountFunds {
-        let (owed, mut funds) =
-            (self.late_owed.saturating_add(unreported), AccountFunds::default());
-        funds.balance_minor = self.balance.saturating_sub(owed);
-        funds.spendable_minor =
-            self.balance.saturating_add(unspent.min(self.reserved)).saturating_sub(owed);
-        funds
-    }
-}
 
 /// Returns the balance (`GET /v1/wallet/balance`).
 pub(super) fn balance(device: &DeviceView<'_>) -> Result<WalletBalance, Refusal> {
     let stored = device.engine.notes().get(ACCOUNT).map(parse).unwrap_or_default();
-    Ok(balance_with(device, &stored)?.0)
-}
-
-/// Returns the balance, and the number of entries that the device has signed.
-fn balance_with(device: &DeviceView<'_>, stored: &Value) -> Result<(WalletBalance, u64), Refusal> {
-    let signed = device.engine.outgoing(device.shelf);
-    let total = |is_counted: &dyn Fn(&PaymentView) -> bool| {
-        let counted = signed.iter().filter(|it| is_counted(it));
-        counted.fold(0_u64, |sum, it| sum.saturating_add(it.sum.minor()))
-    };
-    let is_payment = |it: &PaymentView| it.party.is_some() && !it.is_recall;
-    let returning = total(&|it| it.is_recall && is_undecided(it));
-    let [known, counted, at] = match newer_news(device.engine, stored) {
-        Some(news) => news.map(Some),
-        None => ["spendable", "entries", "at"].map(|field| stored[field].as_u64()),
-    };
-    let counted = counted.unwrap_or(0);
-    let since = total(&|it| is_payment(it) && u64::from(it.sequence) >= counted && !has_failed(it));
-
-    let mut balance = WalletBalance::default();
-    balance.offline = wallet::balance(device.engine, device.shelf, device.now)?;
-    // After its deadline, a payment's reserve is back in the account.
-    let unreported = total(&|it| is_payment(it) && is_undecided(it) && it.claim_until < device.now);
-    let (left, snapshot) = (balance.offline.left_minor, Snapshot::read(stored));
-    balance.online = snapshot.map(|it| it.funds(left.saturating_add(returning), unreported));
-    balance.last_known_minor = known.map(|it| it.saturating_sub(since).max(left));
-    balance.last_known_at = at;
-    balance.owed_minor = snapshot.map_or(0, |it| it.late_owed).saturating_add(unreported);
-    balance.unreported_minor = unreported;
-    Ok((balance, signed.iter().map(|it| u64::from(it.sequence) + 1).max().unwrap_or(0)))
-}
-
-/// Returns the funds in the bank's last notice, the number of entries that they reflect, and their
-/// time, unless the `stored` figures are newer.
-fn newer_news(engine: &Engine, stored: &Value) -> Option<[u64; 3]> {
-    let mail = engine.mail()?;
-    let (news, at) = (mail.news.as_ref()?, u64::from(mail.news_at));
-    let is_newer = stored["news_at"].as_u64() != Some(at) && stored["at"].as_u64() <= Some(at);
-    is_newer.then(|| [news.funds.minor(), news.undecided_from.into(), at])
-}
-
-fn is_undecided(entry: &PaymentView) -> bool {
-    matches!(entry.state, PaymentState::Signed | PaymentState::Delivered | PaymentState::Received)
-}
-
-fn has_failed(entry: &PaymentView) -> bool {
-    matches!(entry.state, PaymentState::Refused | PaymentState::Rejected | PaymentState::Lapsed)
-        || entry.verdict.is_some_and(|it| it != PayeeVerdict::Accepted)
+    figures::balance(device, &stored)
 }
 
 /// Fetches the account from the bank, stores its figures, and returns the bank's response.
@@ -111,24 +36,12 @@ pub(super) async fn fetch_account(
     timeout_ms: Option<u64>,
 ) -> Result<Value, WalletError> {
     let account = host.bank("/v1/account", json!({}), timeout_ms).await?;
-    let this = account["devices"].as_array().into_iter().flatten().find(|it| it["is_this"] == true);
-    let mut stored = json!({
-        "balance": account["balance_minor"],
-        "late_owed": account["owed_minor"].as_u64().or(account["late_owed_minor"].as_u64()),
-        "reserved": this.map(|it| &it["reserved_minor"]),
-    });
     update(host, move |device, batch| {
-        let (balance, entries) = balance_with(device, &stored)?;
-        stored["spendable"] = balance.online.map(|it| it.spendable_minor).into();
-        stored["entries"] = entries.into();
-        // A finer time would cost a write on every refresh.
-        stored["at"] = (device.now - device.now % 3_600).into();
-        stored["news_at"] = device.engine.mail().map(|it| it.news_at).into();
-        batch.put(ACCOUNT.to_owned(), stored.to_string());
-        Ok(())
+        batch.put(ACCOUNT.to_owned(), figures::snapshot(device, &account)?.to_string());
+        Ok(account)
     })
-    .await?;
-    Ok(account)
+    .await
+    .map_err(WalletError::from)
 }
 
 /// Stores an earlier page's last known balance, unless the bank has reported one since.
@@ -153,6 +66,29 @@ pub(super) async fn recall(host: &Host, minor: u64) -> Result<Vec<String>, Walle
     }
     let recalled = host.execute(wallet::recall(&Recall { amount_minor })?, None).await;
     Ok(recalled.map(|it| it.entries).unwrap_or_default())
+}
+
+/// Refuses a refund that exceeds the owner's money, if the bank answers, and otherwise recalls what
+/// the account lacks for it. The bank pays a refund from the account if the limit cannot, and
+/// credits the `pending` part of the sale first.
+pub(super) async fn fund_refund(host: &Host, minor: u64, pending: u64) -> Result<(), WalletError> {
+    let from_limit = host.read(|it| Ok(balance(it)?.offline.can_pay_now_minor)).await?;
+    if minor <= from_limit.max(pending)
+        || !host.is_online
+        || fetch_account(host, Some(BALANCE_TIMEOUT_MS)).await.is_err()
+    {
+        return Ok(());
+    }
+    let read = host.read(|it| Ok((balance(it)?.online, it.engine.currency(it.shelf))));
+    if let (Some(funds), Some(currency)) = read.await? {
+        if minor - pending > funds.spendable_minor {
+            let most = show(funds.spendable_minor.saturating_add(pending), currency);
+            let detail = format!("you have {most}: refund less, or add money");
+            return Err(Refusal::conflict(detail).because(Some("funds")).into());
+        }
+        recall(host, minor - pending).await?;
+    }
+    Ok(())
 }
 
 /// Waits until the link has brought the account to `minor`, or has had the time to.
@@ -188,25 +124,4 @@ pub fn requested_recall(
     let recalled = grants.iter().filter(|grant| serials.iter().any(|it| *it == grant.serial.0));
     let amount = Amount::new(recalled.map(|it| it.left.minor()).sum()).ok()?;
     (!amount.is_zero()).then_some(ask::Recall { amount })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn late_payments_and_unreserved_money_are_not_spendable() {
-        let account = Snapshot { balance: 1_000, late_owed: 300, reserved: 100 };
-        for (unspent, unreported, expected) in [
-            (100, 250, [450, 550]),
-            (40, 0, [700, 740]),
-            // A new grant has arrived since the snapshot, whose balance still includes it.
-            (600, 0, [700, 800]),
-            (100, 750, [0, 50]),
-            (100, 9_000, [0, 0]),
-        ] {
-            let funds = account.funds(unspent, unreported);
-            assert_eq!([funds.balance_minor, funds.spendable_minor], expected);
-        }
-    }
 }

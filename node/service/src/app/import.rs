@@ -27,7 +27,8 @@ pub(super) async fn import(host: Host, state: WalletImport) -> Result<Done, Wall
         }
         for line in &state.payments {
             if line["is_receipt"] == true {
-                lines::mark_receipt(device.engine, batch, lines::id(line));
+                let paid = [lines::time(line), line["amount_minor"].as_u64().unwrap_or(0)];
+                lines::mark_receipt(device.engine, batch, lines::id(line), paid);
             }
             if lines::get(device.engine, lines::id(line)).is_none() {
                 lines::store(batch, line);

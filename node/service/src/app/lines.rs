@@ -6,7 +6,7 @@ use super::{Batch, parse, submissions, text, update};
 use crate::flow::Host;
 use crate::receipts;
 use crate::routes::DeviceView;
-use hundi_api::app::{NewReceipt, RecordedReceipt, WalletError};
+use hundi_api::app::{NewReceipt, RecordedReceipt, SetAside, SetAsideReason, WalletError};
 use hundi_engine::Engine;
 use hundi_ledger::mail::contents::Line;
 use hundi_ledger::sort::OrderBy;
@@ -17,7 +17,8 @@ const PREFIX: &str = "line/";
 /// The note with the time of the newest line, that of the newest clearing, and the number of lines
 /// that were ever fetched.
 const PROGRESS: &str = "lines";
-/// Prefix of the notes that mark a receipt as recorded. They outlive its line.
+/// Prefix of the notes that mark a receipt as recorded, with its time and amount. They outlive its
+/// line.
 const RECEIPT_PREFIX: &str = "receipt/";
 /// The most lines that are kept, about 6 MB. Statements have the older ones.
 const LINES_MAX: usize = 10_000;
@@ -28,6 +29,8 @@ const PAGE: usize = 200;
 pub(super) const REREAD_S: u64 = 7 * 86_400;
 /// Interval at which the undecided lines are read again, in seconds.
 const REREAD_INTERVAL_S: u32 = 30;
+/// The same for a voucher. It can stay unredeemed for months, and every later line is read with it.
+const VOUCHER_REREAD_INTERVAL_S: u32 = 900;
 /// Length of the ID of a clearing. Only an older journal has one as a line.
 const CLEARING_ID_LENGTH: usize = 12;
 pub(super) const ENTRY_ID_LENGTH: usize = 64;
@@ -101,11 +104,8 @@ pub(super) fn state(line: &Value) -> &'static str {
     }
 }
 
-/// A voucher does not count: it can stay unredeemed for months, and every later line would be read
-/// again with it.
 fn is_undecided(line: &Value) -> bool {
-    !matches!(state(line), "settled" | "rejected")
-        || line["payment_status"] == "pending" && line["voucher"].is_null()
+    !matches!(state(line), "settled" | "rejected") || line["payment_status"] == "pending"
 }
 
 pub(super) fn is_clearing(line: &Value) -> bool {
@@ -166,7 +166,10 @@ pub(super) async fn fetch_new(host: &Host) -> Result<(), WalletError> {
         let since = progress["since"].as_u64().unwrap_or(0);
         let is_due = reread_at.is_none_or(|at| at.abs_diff(device.now) >= REREAD_INTERVAL_S);
         let known = if is_due { fetched(device.engine, "") } else { Vec::new() };
-        let open = known.iter().filter(|it| is_undecided(it));
+        let period = |at: u32| at / VOUCHER_REREAD_INTERVAL_S;
+        let skips_vouchers = reread_at.map(period) == Some(period(device.now));
+        let is_skipped = |it: &Value| skips_vouchers && it["status_reason"] == "redemption";
+        let open = known.iter().filter(|it| is_undecided(it) && !is_skipped(it));
         let back = if reread_at.is_some() { 0 } else { REREAD_S };
         let from = open.map(time).fold(since.saturating_sub(back), u64::min);
         Ok((device.now, is_due, known, from))
@@ -271,7 +274,8 @@ pub(super) async fn record_receipt(
 ) -> Result<RecordedReceipt, WalletError> {
     let recorded = update(&host, move |device, batch| {
         let receipt = receipts::verify(device.engine, &code.text, device.now)?;
-        let is_replay = mark_receipt(device.engine, batch, &receipt.payment);
+        let paid = [receipt.time, receipt.amount_minor];
+        let is_replay = mark_receipt(device.engine, batch, &receipt.payment, paid);
         let is_listed = get(device.engine, &receipt.payment).is_some();
         if !is_listed && !is_replay {
             let line = json!({
@@ -288,9 +292,37 @@ pub(super) async fn record_receipt(
 }
 
 /// Marks a payment's receipt as recorded, and returns whether it already was.
-pub(super) fn mark_receipt(engine: &Engine, batch: &mut Batch, payment: &str) -> bool {
+pub(super) fn mark_receipt(
+    engine: &Engine,
+    batch: &mut Batch,
+    payment: &str,
+    [time, minor]: [u64; 2],
+) -> bool {
     let name = format!("{RECEIPT_PREFIX}{payment}");
     let is_replay = engine.notes().get(&name).is_some();
-    batch.put(name, String::new());
+    batch.put(name, format!("{time} {minor}"));
     is_replay
+}
+
+/// Returns the total of the recorded receipts that the bank has dated after `time`.
+pub(super) fn scanned_after(engine: &Engine, time: u64) -> u64 {
+    let amounts = engine.notes().below(RECEIPT_PREFIX).filter_map(|note| {
+        let (at, minor) = note.split_once(' ')?;
+        minor.parse().ok().filter(|_| at.parse().is_ok_and(|at: u64| at > time))
+    });
+    amounts.fold(0, u64::saturating_add)
+}
+
+/// Lists the owner's money that the bank holds for a share, an order or a review.
+pub(super) fn held(engine: &Engine) -> Vec<SetAside> {
+    let mut lines = fetched(engine, "\"pending\"");
+    lines.retain(|it| {
+        it["direction"] == "out"
+            && matches!(it["status_reason"].as_str(), Some("review" | "capture" | "shares"))
+    });
+    Vec::from_iter(lines.iter().map(|it| SetAside {
+        amount_minor: it["pending_minor"].as_u64().unwrap_or(0),
+        reason: SetAsideReason::Hold,
+        until: it["held_until"].as_u64(),
+    }))
 }

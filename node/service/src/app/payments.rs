@@ -14,6 +14,7 @@ use hundi_api::app::{
 use hundi_api::payment::{Leg, Method, PaymentStatus};
 use hundi_api::routing::{PaymentRoute, RouteQuery};
 use hundi_api::wallet::{Link, Paid, Pay, Refund};
+use hundi_ledger::id::AuthorId;
 use hundi_ledger::request::PaymentRequest;
 use serde_json::{Value, json};
 
@@ -28,8 +29,6 @@ const ONLINE: &str = "online";
 const CHECK_TIMEOUT_MS: u64 = 2_000;
 /// How long a refresh of the account's payments makes that check unnecessary, in seconds.
 const FRESH_S: u32 = 5;
-/// How long the choice of a route waits for the account's balance, in milliseconds.
-const BALANCE_TIMEOUT_MS: u64 = 5_000;
 /// The longest life of a request that the bank treats as single-use, in seconds.
 const SALE_S: u64 = 86_400;
 
@@ -280,7 +279,7 @@ async fn preferred_source(
     if !is_worth_asking {
         return Ok(Preferred::Limit);
     }
-    if let Err(error) = funds::fetch_account(host, Some(BALANCE_TIMEOUT_MS)).await {
+    if let Err(error) = funds::fetch_account(host, Some(funds::BALANCE_TIMEOUT_MS)).await {
         let is_refused = (400..500).contains(&error.status);
         return Ok(if is_refused { Preferred::Limit } else { Preferred::UnreachableAccount });
     }
@@ -421,6 +420,15 @@ pub(super) async fn refund(host: Host, body: NewRefund) -> Result<PaymentResult,
             .into());
     }
     if original.source == Source::Device {
+        let left = paid.amount_minor.saturating_sub(paid.returned_minor);
+        let minor = amount_minor.unwrap_or(left);
+        // Another bank's customer is refunded only from the limit.
+        let own = host.read(|it| Ok(it.engine.own_author())).await?;
+        let payer = paid.counterparty.as_deref().and_then(|it| it.parse::<AuthorId>().ok());
+        if minor <= left && payer.map(|it| it.bank) == own.map(|it| it.bank) {
+            let pending = original.row.whole.map_or(0, |it| it.pending_minor);
+            funds::fund_refund(&host, minor, pending.saturating_sub(paid.returned_minor)).await?;
+        }
         let (returned_minor, memo) = (paid.returned_minor, String::new());
         let order =
             wallet::refund(Refund { payment: paid.id, amount_minor, returned_minor, memo })?;

@@ -16,7 +16,7 @@ fn courier_reports_a_debt_and_then_its_payment() {
         let hundi = Binaries::find().unwrap().hundi.display().to_string();
         let mut balance = user.command(&hundi, "balance --dir");
         let shown = String::from_utf8(balance.arg(ravi["dir"].as_str().unwrap()).output()?.stdout)?;
-        let row = shown.lines().find_map(|it| it.strip_prefix("received, contested"));
+        let row = shown.lines().find_map(|it| it.strip_prefix("coming to you, at most"));
         Ok(row.map(|it| it.trim().to_owned()))
     };
     user.run("offline village-1");

@@ -150,6 +150,44 @@ fn whole_balance_is_spendable_and_both_routes_share_one_history() {
 }
 
 #[test]
+fn refund_beyond_the_shops_money_is_refused_online_and_fails_with_its_cause_offline() {
+    let user = User::new();
+    let _up = user.up("--phones 2");
+    let [asha, ravi] = ["asha", "ravi"].map(|it| device(&user, it));
+    let pay = |from: &Http, to: &Http, minor: u64| {
+        let uri = request(to, json!({ "amount_minor": minor }));
+        post(from, PAY, json!({ "uri": uri }))["payment"]["id"].take()
+    };
+    let figures = || {
+        let balance = ravi.call("/v1/wallet/balance", None).unwrap();
+        ["can_pay_minor", "coming_minor", "owed_minor"].map(|it| balance[it].as_u64().unwrap())
+    };
+    let sale = pay(&asha, &ravi, 5_000);
+    assert_gain(&user, 5_000);
+    pay(&ravi, &asha, 504_500);
+    until("the shop has ₹5", || {
+        post(&ravi, "/v1/wallet/refresh", json!({}));
+        figures() == [500, 0, 0]
+    });
+    let refund = json!({ "payment": sale, "key": "back" });
+    assert_eq!(code(&ravi, "/v1/wallet/refunds", refund.clone()), "funds");
+
+    user.run("offline ravi");
+    let made = post(&ravi, "/v1/wallet/refunds", refund)["payment"].take();
+    assert_eq!((&made["needs_funds"], figures()[2]), (&json!(true), 5_000));
+    let path = format!("{PAY}/{}", made["id"].as_str().unwrap());
+    user.run("online ravi");
+    until("the customer has it", || asha.call(&path, None).is_ok());
+    assert_eq!(asha.call("/v1/wallet/balance", None).unwrap()["coming_minor"], 0);
+    user.run("advance 9d");
+    for phone in [&ravi, &asha] {
+        let reason = || phone.call(&path, None).unwrap()["reason"].take();
+        until("it fails", || reason() == "the refunding account lacked the money for eight days");
+    }
+    assert_eq!(figures()[2], 0);
+}
+
+#[test]
 fn list_by_status_continues_after_its_cursor_has_settled() {
     let user = User::new();
     let _up = user.up("--phones 2");
