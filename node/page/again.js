@@ -14,7 +14,7 @@ export function Again({ invitation, payments, balance, go }) {
   const waits = payments.filter((it) => it.direction === "in" && it.state === "received").reduce((sum, it) => sum + it.amount_minor, 0);
   const begin = () => {
     keepUnanswered();
-    ["aliases", "contacts", "external-payments", "external-sales", "savings-link", HAD_WALLET].forEach((key) => localStorage.removeItem(key));
+    ["aliases", "contacts", "external-payments", "external-refusals", "external-sales", "savings-link", HAD_WALLET].forEach((key) => localStorage.removeItem(key));
     import("/page/vouchers.js").then((it) => it.forgetVouchers()).finally(() => beginAgain(invitation));
   };
   return html`<section class="screen"><div class="middle"><h1 class="name">${say("again-sure")}</h1><p class="soft">${say("again-why")}</p>

@@ -6,7 +6,7 @@ import { Join, Unusable, isJoining } from "/page/join.js";
 import { lazyPart, loadFeature, screenToResume } from "/page/lazy.js";
 import { useRoute } from "/page/navigation.js";
 import { Message } from "/page/parts.js";
-import { noteClock } from "/page/payment.js";
+import { bankNow, noteClock } from "/page/payment.js";
 import { platform } from "/page/platform.js";
 import { openSale } from "/page/sale.js";
 import { guardTaps } from "/page/tap-guard.js";
@@ -24,8 +24,8 @@ function beginning() {
   if (brought.request) return { screen: "Scan", scanned: brought.request };
   const resumed = screenToResume();
   if (resumed) return resumed;
-  const sale = openSale();
-  return sale ? { screen: "Ask", ...sale } : { screen: "Home" };
+  // The first screen has a card for a sale whose code has expired.
+  return { screen: openSale()?.request.expires > bankNow() ? "Ask" : "Home" };
 }
 
 let joined = null;

@@ -5,7 +5,8 @@ import { Icon, Marks, Seal, Small, Sum, Yet } from "/page/parts.js";
 import { called, guaranteeOf, isCleared, isPayment, isUnguaranteed, latest, memoOf, paidVia, shortfallOf, spoken, sureness, why } from "/page/payment.js";
 import { sells } from "/page/role.js";
 import { unexpected } from "/page/sale-cards.js";
-import { InAll, warning, withEarlier } from "/page/sale-check.js";
+import { changeOwed } from "/page/sale-change.js";
+import { InAll, arrivalsOf, warning, withEarlier } from "/page/sale-check.js";
 import { idOf, matchSale } from "/page/sale-match.js";
 import { complete, noteArrivals, openSale } from "/page/sale.js";
 import { announce, speakAloud } from "/page/sound.js";
@@ -73,12 +74,12 @@ export function useArrived({ payments, credits, isHeard, account }, at, go) {
   if (shown.current.line !== lines[0]) shown.current = { line: lines[0], since: performance.now() };
   // What was told never comes back: it would pass for the next customer's money.
   const isOver = (line) => line.stays || (line === shown.current.line && performance.now() - shown.current.since > GLANCE);
-  const tell = (come) => {
+  const tell = (come, all = []) => {
     if (come.length === 0) return;
     const fresh = come.length > APART_MAX ? [together(come)] : come;
     change((before) => [...before, ...fresh]);
-    // The chime must not pass for that of the sale on the screen.
-    const cautions = fresh.map((it) => isSelling(at) && saleCaution(it, payments ?? [], true));
+    // The chime must not pass for that of the open sale.
+    const cautions = fresh.map((it) => saleCaution(it, all));
     if (cautions.some(Boolean)) speakAloud(...fresh.map((it, index) => [cautions[index], aloud(it)].filter(Boolean).join(". ")));
     else announce(...fresh.map(aloud));
   };
@@ -97,21 +98,20 @@ export function useArrived({ payments, credits, isHeard, account }, at, go) {
     const online = isHeard ? credits.filter((it) => !it.counterparty && !isCleared(it) && !it.voucher) : [];
     const come = [...news("device", payments), ...(isHeard ? news("bank", online) : []),
       ...(isSuccessor ? news("stopped-phone", credits.filter((it) => it.counterparty)).map((it) => ({ ...it, isForStopped: true })) : [])];
-    const sale = at.screen === "Ask" ? at : openSale();
-    const answers = sale ? [...payments, ...online].filter((it) => it.direction === "in" && it.state !== "delivered" && matchSale(it, sale) === "paid") : [];
-    // Of two who pay at the same moment one is refused, and the sale is paid.
-    const paid = answers.find((it) => sureness(it).sure) ?? (at.screen === "Ask" && answers.find((it) => it.verdict !== "RefusedRequest"));
+    const [sale, all] = [openSale(), [...payments, ...online]];
+    const answer = sale && all.find((it) => it.direction === "in" && sureness(it).sure && matchSale(it, sale) === "paid");
+    const paid = answer && withEarlier(answer, sale, all);
     // Whoever holds up the code, or scans for its payment, waits for just this.
     const isAwaited = paid && (at.screen === "Ask" || at.collects);
     if (isAwaited) received(paid, sale);
     else if (paid) complete(sale, paid);
     else noteArrivals(come);
-    tell(come.filter((it) => !isAwaited || it !== paid));
+    tell(come.filter((it) => !isAwaited || it !== answer), all);
   }, [payments, credits, isHeard, isSuccessor, at.screen === "Ask" && at.visit]);
   useEffect(() => { if (account) tell(news("cash", paidIn(account))); }, [account]);
-  const seen = () => change((all) => all.slice(1));
+  const seen = (payment) => change((all) => (payment ? all.filter((it) => idOf(it) !== idOf(payment)) : all.slice(1)));
   useEffect(() => {
-    const timer = lines[0] && (lines[1] || !lines[0].stays) && setTimeout(seen, lines[1] ? SHOWN_BEFORE : SHOWN);
+    const timer = lines[0] && (lines[1] || !lines[0].stays) && setTimeout(() => seen(), lines[1] ? SHOWN_BEFORE : SHOWN);
     return () => clearTimeout(timer);
   }, [lines[0], Boolean(lines[1])]);
   // Who has gone on does not find it again.
@@ -121,26 +121,22 @@ export function useArrived({ payments, credits, isHeard, account }, at, go) {
   return { arrived, received, seen };
 }
 
-/** Whether a route shows a sale that waits for its payment. */
-export const isSelling = (at) => at.screen === "Ask" || Boolean(at.isForSale);
-
-/** Warns of money that must not pass for the current customer's. */
-function saleCaution(arrived, list, isSaleShown) {
+/** Warns of money that must not pass for the open sale's, on whatever screen. */
+function saleCaution(arrived, list) {
   const sale = openSale();
-  if (!sale || arrived.who) return sale && isSaleShown && say("match-open");
+  if (!sale || arrived.who) return sale && say("match-open");
   const payment = withEarlier(arrived, sale, list);
-  const verdict = matchSale(payment, sale, { isKnown: isSaleShown });
-  return (isSaleShown || verdict === "other-sale") && warning(verdict, payment, sale);
+  return warning(matchSale(payment, sale, { isKnown: true }), payment, sale);
 }
 
-function cautionOf(payment, list, isSaleShown) {
+function cautionOf(payment, list) {
   const word = unexpected(list).find((it) => idOf(it.payment) === idOf(payment))?.word;
-  return word ? say(`${word}-short`) : saleCaution(payment, list, isSaleShown) || shortfallOf(payment);
+  return word ? say(`${word}-short`) : saleCaution(payment, list) || shortfallOf(payment);
 }
 
 /** Above any other screen, and above a sum that is being typed. It is pressed through: whoever types goes on. */
-export function Toast({ arrived, list, isSaleShown }) {
-  const caution = arrived && cautionOf(arrived, list, isSaleShown);
+export function Toast({ arrived, list }) {
+  const caution = arrived && cautionOf(arrived, list);
   return html`<div role="status">${arrived && html`<div class="arrived ${caution ? "doubted" : ""}"><${Icon} name=${caution ? "warning" : iconOf(arrived)} />
     <div><b>${sumOf(arrived)}</b> ${[who(arrived), guaranteeOf(latest(list, arrived))].filter(Boolean).join(" · ")}${caution && html`<p class="lead">${caution}</p>`}</div></div>`}</div>`;
 }
@@ -150,14 +146,19 @@ export function Received({ arrived, list, name, cover, go, children }) {
   const payment = latest(list, arrived);
   const { sure, ended, text } = sureness(payment);
   const caution = cautionOf(payment, list);
+  const counted = [arrived, ...arrived.earlier ?? []].map((it) => latest(list, it));
+  const others = arrivalsOf(arrived.sale, list).filter((it) => !counted.includes(it));
+  const also = others.map((it) => `${sumOf(it)} ${who(it)}`).join(", ");
   return html`<header key=${idOf(arrived)} class="got ${sure && !caution ? "green" : ""}"><div class="bar"><h1>${name}</h1>${children}</div>
     <div class="came" role="status">${sure ? html`<${Seal} kind="live ${payment.state === "settled" ? "solid" : ""}"><${Icon} name=${iconOf(payment)} /></${Seal}>` : html`<${Yet}>${say(ended ? "nothing" : "under-review")}</${Yet}>`}
       <p class="stacked"><${Sum} text=${sumOf(payment)} kind=${ended ? "gone" : ""} /> <b class=${who(payment).length > 32 ? "small" : "name"}>${who(payment)}</b></p></div>
     ${sure && html`<${InAll} payment=${arrived} sale=${arrived.sale} />`}${arrived.isForStopped && html`<p class="lead">${say("for-stopped-phone")}</p>`}
     ${caution && html`<${Yet}>! ${caution}</${Yet}>`}
+    ${changeOwed(counted).map(({ minor }) => html`<${Yet}>! ${say("sale-change", { sum: money(minor, payment.currency) })}</${Yet}>`)}
+    ${also && html`<p class="small"><b>${say("match-also", { others: also })}</b></p>`}
     ${sure && cover?.ceiling_minor > 0 && isUnguaranteed(payment) && html`<${Yet}>! ${say("cover-outside")}</${Yet}>`}
     <div class="how"><p><${Marks} payment=${payment} /> ${[clock(payment.time), memoOf(payment), ended ? why(payment) : text].filter(Boolean).join(" · ")}</p>
       <${Small} kind="" icon="say" text=${say("again")} onClick=${() => speakAloud(aloud(payment))} /></div>
-    <div class="head"><button class="text" onClick=${() => go("History")}>${say("history")}</button>
+    <div class="head"><button class="text" onClick=${() => go(openSale() ? "Ask" : "History")}>${say(openSale() ? "sale-return" : "history")}</button>
       ${payment.id && !sureness(payment).disputed && (arrived.isScanned || payment.state !== "settled") && html`<button class="text" onClick=${() => go("Detail", { payment, shown: true })}>${say("receipt-code")}</button>`}</div></header>`;
 }

@@ -16,14 +16,17 @@ import encodeQR from "/page/vendor/qr.js";
 import { platform } from "/page/platform.js";
 import { isReceipt, tillLink } from "/page/receipts.js";
 import { sells } from "/page/role.js";
-import { Candidate } from "/page/sale-check.js";
-import { begin, cancel, createRequest, leave, markOffline, storedSale } from "/page/sale.js";
+import { Candidates, isFailed } from "/page/sale-check.js";
+import { cancel, createRequest, leave, markOffline, openSale, renew } from "/page/sale.js";
 import { Viewfinder } from "/page/viewfinder.js";
 import { PaidInPart } from "/page/voucher-sale.js";
-import { clock, lastDay, say } from "/page/words.js";
+import { lastDay, say } from "/page/words.js";
 
 /** For how long a code on the wall can be paid, seconds. */
 const POSTER_S = 365 * 86_400;
+
+/** A renewed code is shown at least so long, even if the page's clock has jumped ahead of the device's; milliseconds. */
+const RENEWAL_MS = 60_000;
 
 /** What payers read of this device: the name that the bank has checked, or its number. */
 function useOwn({ uri }) {
@@ -32,45 +35,51 @@ function useOwn({ uri }) {
   return own;
 }
 
-const Scan = ({ go, kind = "do" }) => html`<button class=${kind} onClick=${() => go("Scan", { collects: true, isForSale: true })}><${Icon} name="scan" />${say("scan-payer")}</button>`;
-
-/** The payee's code, until it is paid. */
+/** The open sale, until it is paid or ended. */
 export function Ask(props) {
-  const { own: phone, request, memo, whole, claims, list, cover, freshness, isAway, isNear, received, go } = props;
+  const sale = openSale();
+  useEffect(() => { if (!sale) props.go("Home"); }, [!sale]);
+  return sale ? html`<${Sale} ...${props} sale=${sale} />` : html`<section class="screen" aria-busy="true"></section>`;
+}
+
+function Sale(props) {
+  const { own: phone, sale, claims, list, cover, freshness, isAway, isNear, go } = props;
+  const { request, memo } = sale;
   const own = useOwn(request);
   const [problem, setProblem] = useState("");
-  const { read: collect, progress } = useCollect({ ...props, isForSale: true }, go);
+  const fail = (refused) => setProblem(refused.message);
+  const { read: collect, progress } = useCollect(props, go);
   // Whatever else the camera happens to see is ignored.
-  const read = async (text) => (isPayment(text) || isReceipt(text)) && collect(text).catch((refused) => setProblem(refused.message));
+  const read = async (text) => (isPayment(text) || isReceipt(text)) && collect(text).catch(fail);
   useEffect(() => { shows(request.uri); return () => shows(null); }, [request.uri]);
   useEffect(() => { if (isAway) markOffline(); }, [isAway]);
-  const instead = (next) => () => {
-    const arrivals = storedSale()?.arrivals;
-    cancel({ request });
-    return next(arrivals);
+  const [renewed, setRenewed] = useState(-Infinity);
+  const isExpired = request.expires < bankNow(phone) && performance.now() - renewed > RENEWAL_MS;
+  const isSpent = isExpired || list.some((it) => it.request === request.request && isFailed(it, sale));
+  useEffect(() => { if (isSpent) renew(sale).then(() => setRenewed(performance.now()), fail); }, [isSpent, request.uri]);
+  const end = (how) => () => {
+    how(sale);
+    go("Home");
   };
-  const moveOn = html`<button class="or" onClick=${() => { leave(); go("Home"); }}>${say(sells() ? "next" : "later")}</button>`;
-  const cancelling = html`<button class="text" onClick=${instead(() => go("Home"))}>${say("take-back")}</button>`;
+  const poster = async () => {
+    const standing = await createRequest({ memo, standing: true, expires_s: POSTER_S });
+    replace("Poster", { request: standing, memo });
+    cancel(sale);
+  };
   const link = tillLink(request.uri, isAway);
-  const title = own.payee ? called(own) : say("get-paid");
-  if (request.expires < bankNow(phone)) {
-    return html`<section class="screen"><${Bar} title=${title} />
-      <div class="middle" role="status"><p class="name">${say("ended")}</p><p class="soft">${say("ended-why", { time: clock(request.expires) })}</p><${Scan} kind="or" go=${go} />${cancelling}</div>
-      <${Dock}>${moveOn}<button class="do" onClick=${instead(async (arrivals) => go("Ask", await begin(request.amount_minor, memo, whole, arrivals)))}>${say("new-code")}</button></${Dock}></section>`;
-  }
-  const poster = instead(async () => replace("Poster", { request: await createRequest({ memo, standing: true, expires_s: POSTER_S }), memo }));
   return html`<section class="screen">
-    <${Bar} title=${title}><span class="soft small">${say("good-until", { time: clock(request.expires) })}</span></${Bar}>
+    <${Bar} title=${own.payee ? called(own) : say("get-paid")} />
     <div class="middle"><div class="bill"><div class="stub">${isAway && html`<${Viewfinder} read=${read} />`}
         ${request.amount_minor ? html`<${Sum} minor=${request.amount_minor} currency=${request.currency} />` : html`<b>${say("any-sum")}</b>`}${memo && html`<p class="who">${memo}</p>`}
-        <${PaidInPart} sale=${{ request, memo, whole }} claims=${claims} go=${go} /></div>
-        <${Code} text=${link} kind="request" /></div>
+        <${PaidInPart} sale=${sale} claims=${claims} go=${go} /></div>
+        ${!isSpent && html`<${Code} text=${link} kind="request" />`}</div>
       <${AlertsAge} freshness=${freshness} />${isAway && html`<${CoverLeft} cover=${cover} minor=${request.amount_minor} />`}
-      <${Candidate} list=${list} received=${received} go=${go}><div role="status"><p class="lead">${say("hold")}</p>
-        <p class="small two-lines ${problem ? "" : "soft"}">${problem || progress || (platform.requestHint?.(request, phone) ?? say(isAway && !isNear ? "hold-away" : "hold-online"))}</p></div></${Candidate}>
+      <${Candidates} ...${props}><div role="status"><p class="lead">${say("hold")}</p>
+        <p class="small two-lines ${problem ? "" : "soft"}">${problem || progress || (platform.requestHint?.(request, phone) ?? say(isAway && !isNear ? "hold-away" : "hold-online"))}</p></div></${Candidates}>
       <div class="links">${!request.amount_minor && html`<button class="text" onClick=${poster}>${say("poster")}</button>`}
-        <${Copy} key=${request.uri} text=${link} label=${say("copy")} />${cancelling}</div></div>
-    <${Dock}>${moveOn}<${Scan} go=${go} /></${Dock}></section>`;
+        <${Copy} key=${request.uri} text=${link} label=${say("copy")} /><button class="text" onClick=${end(cancel)}>${say("take-back")}</button></div></div>
+    <${Dock}><button class="or" onClick=${end(leave)}>${say(sells() ? "next" : "later")}</button>
+      <button class="do" onClick=${() => go("Scan", { collects: true })}><${Icon} name="scan" />${say("scan-payer")}</button></${Dock}></section>`;
 }
 
 /** A code for the wall, which everybody may pay, as often as they like. Who passes by reads it in every language. */

@@ -9,7 +9,7 @@ import { isReceipt, recordReceipt } from "/page/receipts.js";
 import { hasOtherPhones } from "/page/recovery-cards.js";
 import { warning, withEarlier } from "/page/sale-check.js";
 import { idOf, matchSale } from "/page/sale-match.js";
-import { noteArrivals, openSale, storedSale } from "/page/sale.js";
+import { noteArrivals, openSale } from "/page/sale.js";
 import { speakAloud } from "/page/sound.js";
 import { money, say } from "/page/words.js";
 
@@ -18,20 +18,18 @@ const last = {};
 
 /**
  * Returns `read`, which takes one code and says whether that was enough, and a text about its `progress`.
- * @param {any} props The wallet's state. With `isForSale`, the open sale counts even if its code has expired. `slot` names a delegate key.
+ * @param {any} props The wallet's state. `slot` names a delegate key.
  * @param {import("./platform.js").Go} go
  */
-export function useCollect({ own, payments, list, received, look, slot, isForSale }, go) {
+export function useCollect({ own, payments, list, received, look, slot }, go) {
   const [progress, setProgress] = useState("");
   // A running camera keeps the `read` that it began with.
   const latest = Object.assign(useRef(null), { current: list });
   const [codes] = useState(() => new Set());
   const [known] = useState(() => new Set(payments.filter((/** @type {any} */ it) => it.direction === "in" && sureness(it).sure).map(idOf)));
 
-  /** @type {(payment: any, sales: any[], facts: object) => void} */
-  const present = (scanned, [stored, open], facts) => {
-    // A sale that was paid in time may have expired since.
-    const sale = isForSale || scanned.request === stored?.request.request ? stored : open;
+  /** @type {(payment: any, sale: any, facts: object) => void} */
+  const present = (scanned, sale, facts) => {
     const payment = withEarlier(scanned, sale, latest.current);
     const verdict = matchSale(payment, sale, { ...facts, isScanned: true });
     if (verdict === "paid" || verdict === "no-sale") return received({ ...payment, isScanned: true }, verdict === "paid" && sale);
@@ -44,11 +42,12 @@ export function useCollect({ own, payments, list, received, look, slot, isForSal
 
   /** @param {string} text */
   const read = async (text) => {
-    const sales = [storedSale(), openSale()];
+    // The payment may end the sale by itself before it is presented.
+    const sale = openSale();
     if (isReceipt(text)) {
       const { payment, ...facts } = await recordReceipt(text);
       look();
-      present(payment, sales, facts);
+      present(payment, sale, facts);
       return true;
     }
     const { payment: id, read: count, of } = await askKey(slot, "/v1/codes", { text });
@@ -73,7 +72,7 @@ export function useCollect({ own, payments, list, received, look, slot, isForSal
     const isIncome = payment.direction === "in" && sureness(payment).sure;
     if (isIncome) markTold(id);
     await look();
-    if (isIncome) present(payment, sales, { isKnown: known.has(id) });
+    if (isIncome) present(payment, sale, { isKnown: known.has(id) });
     else go("Detail", { payment, isFresh: true });
     return true;
   };

@@ -2,16 +2,15 @@
 
 import { html, useEffect, useLayoutEffect, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
-import { ask } from "/page/device.js";
 import { billOf } from "/page/groups.js";
 import { unlock } from "/page/lock.js";
 import { back } from "/page/navigation.js";
 import { Bar, Dock, Gap, Icon, Marks, ReportLink, Small, Sum, Yet } from "/page/parts.js";
 import { payAgain, payeeOf } from "/page/payees.js";
-import { called, isAccepted, latest, madeAt, memoOf, paidVia, shortfallOf, sureness, waitsForPayee, why } from "/page/payment.js";
+import { called, isAccepted, isRefundable, latest, madeAt, memoOf, paidVia, shortfallOf, sureness, waitsForPayee, why } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
 import { platform } from "/page/platform.js";
-import { owedHint, spend } from "/page/purse.js";
+import { spend } from "/page/purse.js";
 import { Handover } from "/page/qr-code.js";
 import { externalFeature, memberRails } from "/page/rails.js";
 import { ReceiptLink } from "/page/receipts.js";
@@ -53,10 +52,10 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
   const isUnseen = showsProof && isFresh && sure && !isAccepted(payment);
   if (waits || given || isUnseen) {
     const how = ended ? "show-refusal" : isUnseen ? "show-paid" : waits && isNear && !payment.slot ? "show-near" : direction === "out" ? "show-payee" : "show-payer";
-    // The sale that this was held up for is still open.
-    const sale = again && openSale();
-    const done = () => (sale ? go("Ask", sale) : go("Home"));
-    const stands = waits ? html`<${Yet}><${Icon} name="wait" />${say("sent")}</${Yet}>` : html`<b><${Marks} payment=${payment} /> ${(ended || isUnseen) && text}</b>`;
+    // The sale that this did not pay is still open.
+    const sale = direction === "in" && (again || ended) && openSale();
+    const done = () => go(sale ? "Ask" : "Home");
+    const stands = waits ? html`<${Yet}><${Icon} name="wait" />${say(pending ? "not-returned" : "sent")}</${Yet}>${pending && html`<p class="small">${text}</p>`}` : html`<b><${Marks} payment=${payment} /> ${(ended || isUnseen) && text}</b>`;
     return html`<section class="screen"><${Bar} title=${parties} />
       <div class="middle" role="status">${again && html`<${Yet}>! ${say("match-seen")}</${Yet}><p class="small">${say("had-before", { time: clock(payment.time) })}${sale && ` ${say("match-open")}`}</p>`}
         <${Handover} id=${id} slot=${payment.slot} state=${payment.state} text=${(waits && delivery?.fallback) || say(how, { name: called(payment) })}>${stands}${ended && html`<p class="small">${why(payment)}</p>`}</${Handover}></div>
@@ -67,7 +66,6 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
   const code = bill || (id && !ended && !payment.isArchived && html`<button class="text" onClick=${() => setGiven(true)}>${say(direction === "out" ? "show-again" : "receipt-code")}</button>`);
   const receipt = sure && html`<${ReceiptLink} payment=${payment} own=${own} go=${go} />`;
   if (isFresh && sure && direction === "out" && kind === "payment") return html`<${Paid} payment=${payment} own=${own} balance=${balance} go=${go}>${receipt}${code}</${Paid}>`;
-  const canReturn = direction === "in" && kind === "payment" && sure && returned < minor && !payment.hold && !payment.voucher && !payment.external && (id || payment.ref?.length === OF_COUNTER);
   return html`<section class="screen"><${Bar} title=${time}><button class="text" onClick=${() => go("History")}>${say("history")}</button></${Bar}>
     <${Slip} name=${say(direction === "in" ? "from" : "to", { name: called(payment) })} seal=${called(payment)} about=${paidVia(payment)}>
       <div role="status" class="lines">${(ended || disputed) && html`<${Yet}>${sureness(payment).marks} ${ended ? text : say("under-review")}</${Yet}>`}
@@ -78,18 +76,18 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
         ${shortfallOf(payment) && html`<p class="lead">${shortfallOf(payment)}</p>`}
         ${returned > 0 && !ended && html`<p class="lead">${say("refund")}: ${money(returned, currency)}</p>`}</div>
       <${Problem} text=${problem} /></${Slip}>
-    <div class="links">${canReturn && html`<button class="text" onClick=${() => go("Refund", { payment })}>${say("give-back")}</button>`}${receipt}${code}
+    <div class="links">${isRefundable(payment) && html`<button class="text" onClick=${() => go("Refund", { payment })}>${say("give-back")}</button>`}${receipt}${code}
       ${own && (id || payment.ref) && html`<${ReportLink} payment=${payment} go=${go} />`}</div>
     <${Dock}><${Small} icon="share" text=${say("receipt")} onClick=${() => share.receipt(payment, balance, own)} />
       ${own && payeeOf(payment) && sure && html`<button class="or" onClick=${() => payAgain(payeeOf(payment), go)}>${say("pay-again")}</button>`}
-      <button key="done" class="do" onClick=${() => go("Home")}>${say("done")}</button></${Dock}></section>`;
+      <button key="done" class="do" onClick=${() => go(direction === "in" && disputed && openSale() ? "Ask" : "Home")}>${say("done")}</button></${Dock}></section>`;
 }
 
 /**
  * Gives back all of a payment, or a part. What was returned before is that of the moment when it was opened: two taps return once.
  * `rail` is set for a payment from another system, whose refund is an external payment and can stay pending.
  */
-export function Refund({ payment, initial, rail, list, account, balance, look, go }) {
+export function Refund({ payment, initial, rail, list, account, balance, go }) {
   const { id, ref, currency, returned_minor: before } = payment;
   const left = payment.amount_minor - before;
   const [offered, unit] = [initial ?? left, 10 ** decimals(currency)];
@@ -103,26 +101,26 @@ export function Refund({ payment, initial, rail, list, account, balance, look, g
     wrong = refused.message;
   }
   if (!id && !account && !isBusy && !problem) wrong = say("refund-away");
-  if (!isBusy && !problem) wrong ||= owedHint(minor, account, balance);
-  const byPhone = async () => {
-    const made = await ask("/v1/refunds", { payment: id, amount_minor: minor, returned_minor: before });
-    const refund = await ask(`/v1/payments/${made.id}`);
-    await look();
-    return refund;
-  };
-  const key = `back-${ref}-${before}-${minor}${rail?.failures ? `-${rail.failures}` : ""}`;
+  // The bank credits a sale before it takes its refund.
+  const most = balance.can_pay_minor + (id ? Math.max(0, (payment.pending_minor ?? 0) - before) : 0);
+  const isShort = !isBusy && !problem && !wrong && minor > most;
+  if (isShort && account) wrong = say("above-account", { sum: money(most, currency) });
+  // An offline refund that has failed leaves `before` as it was, and may be signed anew.
+  const [opened] = useState(Date.now);
+  const key = `back-${ref ?? `${id}-${opened}`}-${before}-${minor}${rail?.failures ? `-${rail.failures}` : ""}`;
   const post = () => spend(`/v1/payments/${ref}/refunds`, { amount_minor: minor }, key);
-  const byBank = async () => asPayment((await change("refunds", { payment: ref, amount_minor: minor, key })).payment);
+  const refund = async () => asPayment((await change("refunds", { payment: id ?? ref, amount_minor: minor, key })).payment);
   const give = () => {
     setState({ isBusy: true });
-    const failed = ({ status, code, message }) => setState({ problem: status === 0 || code === "outcome-unknown" ? say("refund-silent") : message });
+    const failed = ({ status, code, message }) => setState({ problem: status === 0 || code === "outcome-unknown" ? say("refund-silent") : code === "funds" ? say("counter-funds") : message });
     if (rail) unlock(minor).then(post).then((made) => rail.show(made.refund), failed);
-    else unlock(minor).then(id ? byPhone : byBank).then((refund) => go("Detail", { payment: refund, isSigned: true }), failed);
+    else unlock(minor).then(refund).then((made) => go("Detail", { payment: made, isSigned: true }), failed);
   };
   return html`<section class="screen"><${Bar} title=${say("give-back")} />
     <${Slip} name=${called(latest(list, payment))} about=${say("has-paid", { sum: money(payment.amount_minor, currency), day: day(payment.time) })}>
       <label>${say("how-much", { currency: sign(currency) })}<input class="large" inputmode="decimal" value=${text} onFocus=${(it) => it.target.select()} onInput=${(it) => setText(it.target.value)} /></label>
-      <p class="soft small">${before > 0 ? `${say("refund")}: ${money(before, currency)}` : say("refund-part")}</p><${Problem} text=${wrong || problem} /></${Slip}>
+      <p class="soft small">${before > 0 ? `${say("refund")}: ${money(before, currency)}` : say("refund-part")}</p>
+      ${isShort && !account && html`<p role="status"><b>${say("refund-short", { sum: money(most, currency) })}</b></p>`}<${Problem} text=${wrong || problem} /></${Slip}>
     <${Dock}><button class="or" onClick=${back}>${say("not-now")}</button>
       ${wrong ? html`<${Gap} />` : html`<button class="do sign" disabled=${isBusy} onClick=${give}>${say("refund-do", { sum: money(minor, currency) })}</button>`}</${Dock}></section>`;
 }

@@ -23,3 +23,10 @@ export const storage = {
     localStorage.removeItem(key);
   },
 };
+
+/** @type {(key: string, most: number) => { all: () => any[], add: (...items: any[]) => void, remove: (isGone: (item: any) => boolean) => void }} Keeps the `most` latest items. */
+export function storedList(key, most) {
+  const all = () => JSON.parse(storage.getItem(key) ?? "[]");
+  const keep = (/** @type {any[]} */ items) => storage.setItem(key, JSON.stringify(items.slice(-most)));
+  return { all, add: (...items) => keep([...all(), ...items]), remove: (isGone) => keep(all().filter((/** @type {any} */ it) => !isGone(it))) };
+}

@@ -3,7 +3,7 @@
 import { html, useEffect, useMemo, useRef, useState } from "/page/vendor/preact.js";
 import { back, useKept } from "/page/navigation.js";
 import { Bar, Dock, Row, Small } from "/page/parts.js";
-import { called, dayOf, memoOf, sureness, takings } from "/page/payment.js";
+import { called, dayOf, madeAt, memoOf, sureness, takings } from "/page/payment.js";
 import { ask } from "/page/device.js";
 import { wallet } from "/page/wallet.js";
 import { day, decimals, money, say } from "/page/words.js";
@@ -20,13 +20,13 @@ const isAsDelegate = ({ via, key, slot }) => via && (key || slot);
 function total(rows) {
   const out = rows.filter((it) => it.direction === "out" && it.kind === "payment" && !sureness(it).ended && !isAsDelegate(it));
   const sums = { ...takings(rows), paid: out.reduce((sum, it) => sum + it.amount_minor - it.returned_minor, 0) };
-  const said = ["settled", "waits", "owed", "disputed", "paid"].filter((kind) => sums[kind] > 0);
+  const said = ["settled", "waits", "owed", "disputed", "returned", "paid"].filter((kind) => sums[kind] > 0);
   return said.map((kind) => say(`day-${kind}`, { sum: money(sums[kind], rows[0].currency) })).join(" · ");
 }
 
 /** Nothing of a day is drawn anew while nothing has changed. Its sum is of all its rows, drawn or not. */
 function Day({ rows, shown, go }) {
-  const head = useMemo(() => html`<h2><b>${day(rows[0].time)}</b><span>${total(rows)}</span></h2>`, [rows]);
+  const head = useMemo(() => html`<h2><b>${day(madeAt(rows[0]))}</b><span>${total(rows)}</span></h2>`, [rows]);
   return useMemo(() => html`${head}<ul>${rows.slice(0, shown).map((it) => html`<${Line} key=${it.id ?? it.ref} payment=${it} go=${go} />`)}</ul>`, [rows, shown]);
 }
 
@@ -34,7 +34,7 @@ function Day({ rows, shown, go }) {
 function byDay(payments) {
   const days = [];
   for (const [at, payment] of payments.entries()) {
-    const begins = dayOf(payment.time);
+    const begins = dayOf(madeAt(payment));
     if (days.at(-1)?.begins !== begins) days.push({ begins, at, rows: [] });
     days.at(-1).rows.push(payment);
   }
@@ -54,7 +54,7 @@ function useArchive(recent) {
   const [before, [, redraw]] = [archive, useState()];
   const all = useMemo(() => {
     const ids = new Set(recent.map((it) => it.id));
-    return before.page ? [...recent, ...before.rows.filter((it) => !ids.has(it.id))].sort((one, other) => other.time - one.time) : recent;
+    return [...recent, ...before.rows.filter((it) => !ids.has(it.id))].sort((one, other) => madeAt(other) - madeAt(one));
   }, [recent, before]);
   return [all, async (time = 0) => {
     if (!(before.page < before.pages && time <= before.until)) return;
@@ -71,7 +71,7 @@ export function History({ own, list: recent, go }) {
   const [most, setMost] = useKept("most", ROWS);
   const found = useMemo(() => (wanted.trim() ? all.filter((it) => findable(it).includes(wanted.trim().toLowerCase().normalize())) : all), [all, wanted]);
   const last = useRef(null);
-  useEffect(() => void readOlder(found[most]?.time), [found, most]);
+  useEffect(() => void readOlder(found[most] && madeAt(found[most])), [found, most]);
   useEffect(() => {
     const grow = ({ isIntersecting, boundingClientRect: { top } }) => isIntersecting && most < found.length && setMost(most + (top < innerHeight ? ROWS : MORE));
     const watcher = new IntersectionObserver((seen) => grow(seen.at(-1)), { rootMargin: "600%" });

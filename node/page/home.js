@@ -9,12 +9,11 @@ import { dropInvitation } from "/page/join.js";
 import { Keys, termsOf, typedWithPlus, useKeyboard } from "/page/keypad.js";
 import { toNext } from "/page/languages.js";
 import { back } from "/page/navigation.js";
-import { FEW_PAYMENTS, OfflineSummary, incoming } from "/page/offline.js";
+import { FEW_PAYMENTS, OfflineSummary, coming, setAside } from "/page/offline.js";
 import { Dock, Icon, Row, Small, Sum } from "/page/parts.js";
 import { RecentPayees, recentPayees } from "/page/payees.js";
-import { bankNow, dayOf, ownTill, takings } from "/page/payment.js";
+import { bankNow, dayOf, ofDay, ownTill, takings } from "/page/payment.js";
 import { platform } from "/page/platform.js";
-import { spendable } from "/page/purse.js";
 import { externalFeature } from "/page/rails.js";
 import { sells as isSeller } from "/page/role.js";
 import { begin } from "/page/sale.js";
@@ -25,9 +24,9 @@ import { decimals, language, lastDay, money, readSum, say, shortDay, switchLangu
 /** So many payments and recent payees are on a customer's first screen. */
 const [SHOWN, RECENT] = [8, 4];
 
-/** The one number: all that its owner has, as the bank last told it. Without that, what can be paid now. */
+/** The one number, which is what its owner can pay, and the rest of her money below it. */
 function Purse({ own, balance, account, list, isAway, isNear, go }) {
-  const { currency, expiry, can_pay_in_parts_minor: now, last_known_minor: lastBalance, last_known_at: newsAt } = balance;
+  const { currency, expiry, can_pay_in_parts_minor: now, can_pay_minor: all, last_known_at: newsAt } = balance;
   const open = (...parts) => html`<button class="purse" onClick=${() => go(own?.digits ? "Digits" : "Limit")}>${parts.flatMap((it) => [it, " "])}</button>`;
   const line = (text, kind) => html`<span class=${kind}>${text}</span>`;
   if (own?.digits) return open(line(say("your-bank")), html`<${Sum} text=${own.digits} />`);
@@ -35,14 +34,14 @@ function Purse({ own, balance, account, list, isAway, isNear, go }) {
   const day = expiry && lastDay(expiry);
   const few = day && isAway && balance.payments_left <= FEW_PAYMENTS ? ` · ${say("few-payments", { count: balance.payments_left })}` : "";
   const offline = day ? say("of-it", { sum: money(now, currency), day }) + few : say("none-offline");
-  // Without it, a refund would make both sides look poorer.
-  const minor = account ? 0 : incoming(list);
-  const coming = minor > 0 && line(say("coming", { sum: money(minor, currency) }), "coming");
+  const [due, owed] = [coming(balance, list), balance.owed_minor > 0 && say("you-owe", { sum: money(balance.owed_minor, currency) })];
+  const rest = [due && say("coming", { sum: due }), ...setAside(balance), owed].filter(Boolean).map((it) => line(it, "coming"));
   const news = newsAt > 0 && newsAt < dayOf(bankNow(own)) && line(say("last-news", { day: shortDay(newsAt) }), "small");
-  if (!account && lastBalance) return open(line(say(!isAway ? "last-known" : isNear ? "near-last-known" : "away-last-known")), html`<${Sum} minor=${lastBalance} currency=${currency} />`, line(offline), coming, news);
-  if (!account) return open(line(say(!isAway ? "can-pay" : isNear ? "near-can-pay" : "away-can-pay")), html`<${Sum} minor=${now} currency=${currency} />`, line(say(day ? (now < balance.left_minor ? "until-at-once" : "until") : "no-limit", { day, left: money(balance.left_minor, currency) }) + few), coming);
-  const all = spendable(balance);
-  return open(line(say("you-have")), html`<${Sum} minor=${all} currency=${currency} />`, line((day || all > 0) && offline));
+  const figure = (word, minor, ...below) => open(line(say(word)), html`<${Sum} minor=${minor} currency=${currency} />`, ...below);
+  if (account) return figure("you-have", all, line((day || all > 0) && offline), ...rest);
+  if (balance.last_known_minor !== null) return figure(!isAway ? "last-known" : isNear ? "near-last-known" : "away-last-known", all, line(offline), ...rest, news);
+  const until = say(day ? (now < all ? "until-at-once" : "until") : "no-limit", { day, left: money(all, currency) });
+  return figure(!isAway ? "can-pay" : isNear ? "near-can-pay" : "away-can-pay", now, line(until + few), ...rest);
 }
 
 /** Adds up the keypad's amounts. Fails with what to correct. */
@@ -87,17 +86,18 @@ export function Home(all) {
   const show = async () => {
     if (own?.frozen) return setProblem(say("stopped-sale"));
     try {
-      go("Ask", await begin(totalOf(text, currency), memo));
+      await begin(totalOf(text, currency), memo);
+      go("Ask");
     } catch (refused) {
       setProblem(refused.message);
     }
   };
   const today = dayOf(bankNow(own));
-  const sold = useMemo(() => list.filter((it) => it.time >= today), [list, today]);
+  const sold = useMemo(() => ofDay(list, today), [list, today]);
   const till = ownTill(sold);
   const earned = useMemo(() => takings(till || sold), [sold]);
   const name = balance.name ?? account?.name ?? own?.bank ?? "hundi";
-  const evening = (earned.count > 0 || sells || till) && html`<button class="chip" onClick=${() => go("Evening")}>${say(till ? "this-till" : "today", { sum: money(earned.settled + earned.waits + earned.owed, currency) })}</button>`;
+  const evening = (earned.count + earned.returns > 0 || sells || till) && html`<button class="chip" onClick=${() => go("Evening")}>${say(till ? "this-till" : "today", { sum: money(earned.total, currency) })}</button>`;
   const speakNext = async () => {
     await switchLanguage();
     go("Home", { keypad, kept: { text, memo } });
@@ -124,7 +124,7 @@ export function Home(all) {
       <div class="body"><${Problem} text=${problem} />${waits}
         ${isAway && !balance.barred && html`<div class="steps"><h2 class="unseen">${say("your-limit")}</h2><${OfflineSummary} ...${all} /></div>`}
         <${RecentPayees} payees=${own ? recentPayees(list, RECENT) : []} go=${go} />
-        ${list.length === 0 && !isAway && html`<${Ways} isEmpty=${(account ? spendable(balance) : balance.left_minor) === 0} />`}
+        ${list.length === 0 && !isAway && html`<${Ways} isEmpty=${balance.can_pay_minor === 0} />`}
         <div><div class="head"><h2>${list.length > 0 && say("last")}<span class="unseen">${list.length === 0 && say("last")}</span></h2>${history}</div>
           ${list.slice(0, SHOWN).map((it) => html`<${Row} payment=${it} go=${go} isDated />`)}</div></div>
       <${Dock}>${getPaid("or", () => go("Home", { keypad: true }))}${pay("do")}</${Dock}></section>`;

@@ -2,7 +2,7 @@
 
 import { html, useEffect, useMemo, useState } from "/page/vendor/preact.js";
 import { useFreshness } from "/page/alerts.js";
-import { Toast, isSelling, useArrived } from "/page/arrived.js";
+import { Toast, useArrived } from "/page/arrived.js";
 import { Ask, Poster } from "/page/ask.js";
 import { useClaims } from "/page/claims.js";
 import { useBank } from "/page/credited.js";
@@ -24,7 +24,7 @@ import { useExternal } from "/page/rails.js";
 import { ShowReceipt } from "/page/receipts.js";
 import { inferRole } from "/page/role.js";
 import { CheckPayment } from "/page/sale-check.js";
-import { interrupted, tellWithdrawn } from "/page/sale.js";
+import { interrupted, saleTimes, tellWithdrawn } from "/page/sale.js";
 import { Scan } from "/page/scan-screen.js";
 import { LAZY_SCREENS, loadEssentials } from "/page/screens.js";
 import { ShortCode, Taken } from "/page/taken.js";
@@ -52,7 +52,8 @@ export async function readState(own) {
   const [alerts, cover] = await Promise.all([optional("/v1/alerts"), optional("/v1/cover"), readWallet(), loadEssentials()]);
   const ofKeys = (await offlineFeature?.refreshKeys(own)) ?? [];
   const { balance, fromAccount, cursor } = wallet;
-  const payments = [...wallet.payments, ...ofKeys];
+  const times = new Map(saleTimes.all());
+  const payments = [...wallet.payments.map((it) => (times.has(it.id) ? { ...it, signed_at: times.get(it.id) } : it)), ...ofKeys];
   tellApart(payments);
   setHomeCurrency(balance.currency);
   return { balance, fromAccount, cursor, alerts, cover, payments };
@@ -112,6 +113,6 @@ export function Joined({ known, device, at, look, isShown }) {
   // The first screen keeps what is typed; all others begin anew with each visit.
   const key = at.screen === "Home" ? language : `${language} ${at.visit}`;
   const all = { ...bank, ...known, ...news, ...at, route: at, list, family, claims, freshness, isAway, isNear: known.own?.boxes.length > 0, go, look, later };
-  return html`<${Toast} arrived=${Screen !== Home && !news.arrived?.stays && news.arrived} list=${list} isSaleShown=${isSelling(at)} /><${Screen} key=${key} ...${all} />
+  return html`<${Toast} arrived=${Screen !== Home && !news.arrived?.stays && news.arrived} list=${list} /><${Screen} key=${key} ...${all} />
     ${platform.Overlay && html`<${platform.Overlay} key="overlay" ...${all} />`}`;
 }

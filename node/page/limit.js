@@ -7,11 +7,10 @@ import { ask } from "/page/device.js";
 import { offlineFeature } from "/page/family.js";
 import { isLocked } from "/page/lock.js";
 import { isNotified } from "/page/notify.js";
-import { OfflineSummary } from "/page/offline.js";
+import { OfflineSummary, setAside } from "/page/offline.js";
 import { Back, Bar, Dock, Icon } from "/page/parts.js";
 import { ResetClock } from "/page/pay.js";
 import { platform } from "/page/platform.js";
-import { spendable } from "/page/purse.js";
 import { RoleChoice } from "/page/role.js";
 import { Shortcuts } from "/page/shortcuts.js";
 import { whyLimit } from "/page/why.js";
@@ -44,13 +43,14 @@ export function Limit({ own, balance, account, payments, list, cover, isNear, go
       setProblem(refused.message);
     }
   };
-  const all = account && spendable(balance);
+  const all = account && balance.can_pay_minor;
   const leads = (screen, text, more) => html`<button class="leads" onClick=${() => go(screen)}><span>${text}</span><span class="soft">${more}</span><${Icon} name="next" /></button>`;
   const onlineOnly = !stopped && offlineFeature?.whyOnlineOnly();
-  const none = balance.ended ? "limit-ended" : all === 0 ? "no-money-why" : "no-limit-why";
+  const none = balance.ended ? "limit-ended" : all !== 0 ? "no-limit-why" : balance.set_aside.length > 0 ? "set-aside-why" : "no-money-why";
   return html`<section class="screen"><${Bar} title=${say("your-money")}>${account && html`<b>${money(all, currency)}</b>`}</${Bar}>
     <div class="body grows">${own && html`<${Shortcuts} go=${go} />`}
       <div class="steps"><h2>${say("your-limit")}</h2>${!stopped && !onlineOnly && html`<${OfflineSummary} ...${{ own, balance, list, isNear }} />`}
+        ${setAside(balance).map((it) => html`<p><b>${it}</b></p>`)}
         ${(onlineOnly || stopped || !expiry) && html`<p>${onlineOnly || say(stopped ? "stopped-why" : none)}</p>`}
         ${!stopped && expiry && once < left && html`<p class="small">${say("limit-penalty")}</p>`}
         ${told?.why && !stopped && !onlineOnly && html`<p class="small">${whyLimit(told.why, told.is_less, left > told.why.limit_minor)} ${left > told.why.limit_minor && say("why-stays")}</p>`}

@@ -1,16 +1,25 @@
 // The offline summary: what this phone can pay, what is coming to it, how long that lasts, and how to refill.
 
 import { html } from "/page/vendor/preact.js";
-import { bankNow, sureness } from "/page/payment.js";
+import { bankNow } from "/page/payment.js";
 import { platform } from "/page/platform.js";
-import { duration, money, say, span } from "/page/words.js";
+import { date, duration, money, say, span } from "/page/words.js";
 
 /** With this many payments left, the wallet warns. */
 export const FEW_PAYMENTS = 2;
 
-/** @param {any[]} list Sums the payments, refunds and vouchers that this phone has accepted and the bank has yet to pay. */
-export const incoming = (list) =>
-  list.filter((it) => it.direction === "in" && it.state === "received" && sureness(it).sure).reduce((sum, it) => sum + it.amount_minor, 0);
+/** @type {(balance: any, list: any[]) => string | false} What is coming. Only the page knows the vouchers that it has taken. */
+export function coming({ coming_minor: known, coming_is_upper_bound: isUpperBound, currency }, list) {
+  const minor = list.filter((it) => it.claim && it.state === "received").reduce((sum, it) => sum + it.amount_minor, known);
+  return minor > 0 && (isUpperBound ? say("up-to", { sum: money(minor, currency) }) : money(minor, currency));
+}
+
+/** @param {any} balance Says what is set aside, in one line for each day on which some returns. */
+export function setAside({ set_aside: all, currency }) {
+  const totals = new Map();
+  for (const { amount_minor: minor, until } of all) totals.set(until && date(until), (totals.get(until && date(until)) ?? 0) + minor);
+  return [...totals].map(([day, minor]) => say(day ? "set-aside" : "on-other-phone", { sum: money(minor, currency), day }));
+}
 
 /** @param {{ own: any, balance: any, list: any[], isNear?: boolean }} props */
 export function OfflineSummary({ own, balance, list, isNear }) {
@@ -20,7 +29,7 @@ export function OfflineSummary({ own, balance, list, isNear }) {
   const seconds = expiry ? Math.max(0, expiry - bankNow(own)) : 0;
   const facts = [
     ["offline-can-pay", money(once > 0 ? left : 0, currency), once > 0 && once < left && say("offline-at-once", { sum: money(once, currency) })],
-    ["offline-incoming", money(incoming(list), currency)],
+    ["offline-incoming", coming(balance, list) || money(0, currency)],
     ["offline-payments", expiry ? count : 0],
     ["offline-time", seconds > 0 ? duration(seconds) : span(0)],
   ];

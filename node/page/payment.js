@@ -8,9 +8,6 @@ export { bankNow, noteClock } from "/page/words.js";
 /** Money that the bank has not heard of is urgent so long before it is too late, seconds. */
 const URGENT_S = 3 * 86_400;
 
-/** The `claim_until` of an enrolment grant (serial 0), which never lapses. */
-const NEVER = 2 ** 32 - 1;
-
 /** Names that the bank has given to several of those whom this device has paid, or been paid by. */
 const shared = new Set();
 
@@ -70,7 +67,14 @@ export const latest = (list, payment) =>
 /** Who pays and is paid; what renews a limit is nobody's payment. */
 export const isPayment = ({ kind }) => kind === "payment" || kind === "refund";
 
-const ENTRY_ID_LENGTH = 64;
+const [ONLINE_ID_LENGTH, ENTRY_ID_LENGTH] = [32, 64];
+
+/** Whether a line of the bank's list is an offline sale to one of its customers that no phone in use has taken. */
+const isOfLostPhone = (it) => it.ref?.length === ENTRY_ID_LENGTH && it.counterparty && it.elsewhere !== "other";
+
+/** Whether this phone can give back some of a payment. */
+export const isRefundable = (it) => it.direction === "in" && it.kind === "payment" && sureness(it).sure && it.returned_minor < it.amount_minor
+  && !it.hold && !it.voucher && !it.external && Boolean(it.id || it.ref?.length === ONLINE_ID_LENGTH || isOfLostPhone(it));
 
 /** Whether a line of the bank's list is an offline payment from another bank. Its clearing names no payer. */
 export const isCleared = ({ ref, direction, counterparty, voucher }) => direction === "in" && ref?.length === ENTRY_ID_LENGTH && !counterparty && !voucher;
@@ -94,7 +98,6 @@ export function sureness(payment) {
   if (payment.hold && payment.returned_minor > 0) return { marks: "✕", text: say("share-back"), ended: true };
   if (isBack(payment.review) && side === "out") return { marks: "✕", text: say("review-back"), ended: true };
   if (isUncredited(payment)) return { marks: "●●○", sure: true, label: say("uncredited-short"), text: say("uncredited") };
-  // The device does not follow such a line until its voucher is used.
   if (side === "out" && payment.status_reason === "redemption") return { marks: "◔", sure: true, text: say("voucher-reserved") };
   if (state === "settled") return { marks: "●●●", sure: true, text: say(payment.claim_status === "paid" ? "guaranteed-paid" : `settled-${side}`) };
   if (isGuaranteed(payment)) return { marks: "●●○", sure: true, guaranteed: true, text: say(payment.claim_status === "due" ? "guaranteed-due" : "guaranteed", { day: date(payment.present_by) }) };
@@ -103,8 +106,8 @@ export function sureness(payment) {
   // A line that an earlier release stored does not say whether a payment is owed or was spent twice.
   if (state === "contested" && !payment.id) return { marks: "!", disputed: true, text: say("contested-listed") };
   if (state === "contested" || unsure) return { marks: "!", disputed: true, text: say("contested") };
-  // A lost phone can still sign such a refund after it has left the list of stopped phones. The bank rejects it.
-  if (state === "received" && side === "in" && payment.kind === "refund" && payment.claim_until === NEVER) return { marks: "◔", pending: true, text: say("refund-pending") };
+  // Nothing backs it: the account may lack the money, and a lost phone can sign one after it has left the list of stopped phones.
+  if (payment.needs_funds && state !== "rejected") return { marks: "◔", pending: true, text: say(side === "in" ? "refund-pending" : "refund-waits") };
   if (state === "received") {
     const marks = by ? "●●○" : "●○○";
     if (isLate(payment)) return { marks, sure: true, text: say(`late-${side}`, { name: called(payment) }) };
@@ -130,7 +133,8 @@ export const waitsForPayee = (payment) =>
   payment.direction === "out" && isPayment(payment) && (payment.state === "signed" || payment.state === "delivered");
 
 /** Why a payment stands where it stands: in the reader's language where that has the words. */
-export function why({ verdict, outcome, reason, direction }) {
+export function why({ verdict, outcome, reason, direction, needs_funds: isUnfunded }) {
+  if (isUnfunded && outcome === "RejectedRefund") return say("why-unfunded");
   if (verdict === "RefusedDeclined" && direction === "in") return say("declined-in");
   const known = [verdict !== "Accepted" && verdict, outcome !== "Settled" && outcome].filter(Boolean).map((it) => `why-${it}`).find(has);
   return known ? say(known) : sentence(reason);
@@ -139,20 +143,20 @@ export function why({ verdict, outcome, reason, direction }) {
 /** This phone's own payments, or false unless another phone of the shop took some. */
 export const ownTill = (payments) => payments.some((it) => it.elsewhere === "other") && payments.filter((it) => !it.elsewhere);
 
+/** The sales that were made and the refunds that were given on the day that begins at `start`. */
+export const ofDay = (payments, start) => payments.filter((it) => madeAt(it) >= start && dayOf(madeAt(it)) === start);
+
 /**
- * Earned with these payments, without what was given back: paid by the bank already, on its way there, owed, and disputed. With how many
- * sales that were, and how many of them were given back, in all or in part. Payments with the same `sale` are one sale.
+ * What these sales have earned: paid by the bank already, on its way there, owed, and disputed. What these refunds have returned, and the
+ * `total` that is left. Payments with the same `sale` are one sale.
  */
 export function takings(payments) {
-  const taken = payments.filter((it) => it.direction === "in" && it.kind === "payment" && !sureness(it).ended);
-  const sums = { settled: 0, waits: 0, owed: 0, disputed: 0, returned: 0, returns: 0, count: new Set(taken.map((it) => it.sale ?? it)).size };
-  for (const it of taken) {
-    const kind = it.state === "settled" ? "settled" : sureness(it).owed ? "owed" : sureness(it).disputed ? "disputed" : "waits";
-    sums[kind] += it.amount_minor - it.returned_minor;
-    sums.returned += it.returned_minor;
-    sums.returns += Number(it.returned_minor > 0);
-  }
-  return sums;
+  const of = (direction, kind) => payments.filter((it) => it.direction === direction && it.kind === kind && !sureness(it).ended);
+  const [taken, given] = [of("in", "payment"), of("out", "refund")];
+  const returned = given.reduce((sum, it) => sum + it.amount_minor, 0);
+  const sums = { settled: 0, waits: 0, owed: 0, disputed: 0, returned, returns: given.length, count: new Set(taken.map((it) => it.sale ?? it)).size };
+  for (const it of taken) sums[it.state === "settled" ? "settled" : sureness(it).owed ? "owed" : sureness(it).disputed ? "disputed" : "waits"] += it.amount_minor;
+  return { ...sums, total: sums.settled + sums.waits + sums.owed - returned };
 }
 
 /** Whether a payment that the bank held for a review has returned. */

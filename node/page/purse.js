@@ -3,14 +3,9 @@
 import { ask } from "/page/device.js";
 import { offlineFeature } from "/page/family.js";
 import { submit } from "/page/wallet.js";
-import { money, say } from "/page/words.js";
 
 /** All that can be paid now, as long as the bank answers. */
 export const spendable = (balance) => balance.online?.spendable_minor ?? 0;
-
-/** Says why a sum cannot be paid, if late payments have a claim on it. The bank would pay it, because it has not collected them. */
-export const owedHint = (minor, account, balance) => Boolean(account) && balance.owed_minor > 0 && minor > spendable(balance) &&
-  say("above-account", { sum: money(spendable(balance), balance.currency) });
 
 /** Submits an order, with what a daily cap needs back from an offline limit. */
 export async function payFromPurse({ order, ...submission }) {

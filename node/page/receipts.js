@@ -9,8 +9,8 @@ import { atCounter } from "/page/online.js";
 import { Back, Bar, Dock, Marks, Sum } from "/page/parts.js";
 import { bankNow, called } from "/page/payment.js";
 import { Code } from "/page/qr-code.js";
-import { FRESH_S } from "/page/sale-match.js";
-import { storedSale } from "/page/sale.js";
+import { FRESH_S, isAddressed } from "/page/sale-match.js";
+import { openSale } from "/page/sale.js";
 import { clock, day, has, say } from "/page/words.js";
 
 /** @typedef {{ ref: string, code: string, amount_minor: number, currency: string }} Receipt */
@@ -98,8 +98,8 @@ const when = ({ time }) => `${day(time)}, ${clock(time)}`;
  */
 export async function recordReceipt(text) {
   const { payment: ref, pays_request: paysRequest, age_s: age, name, ...fields } = await ask("/v1/receipts/verify", { text });
-  const sale = storedSale();
-  const memo = sale && fields.request === sale.request.request ? sale.memo : "";
+  const sale = openSale();
+  const memo = isAddressed(fields, sale) ? sale.memo : "";
   const payment = { ...fields, ref, name: name ?? undefined, memo, direction: "in", kind: "payment", state: "settled", returned_minor: 0 };
   markTold(ref);
   const { was_listed: isKnown } = await ask("/v1/wallet/receipts", { text, memo });

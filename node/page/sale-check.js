@@ -3,15 +3,13 @@
 import { html, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
 import { Bar, Dock, Sum, Yet } from "/page/parts.js";
-import { bankNow, called, dayOf, latest, madeAt, sureness } from "/page/payment.js";
-import { idOf, matchSale, paidInAll } from "/page/sale-match.js";
-import { countTowards, storedSale } from "/page/sale.js";
+import { bankNow, called, dayOf, isRefundable, latest, madeAt, sureness, why } from "/page/payment.js";
+import { changeOwed } from "/page/sale-change.js";
+import { idOf, isAddressed, matchSale, paidInAll } from "/page/sale-match.js";
+import { countTowards, decline } from "/page/sale.js";
 import { Slip } from "/page/slip.js";
 import { paidTowards, requestRest, wholeOf } from "/page/voucher-sale.js";
 import { clock, day, money, say } from "/page/words.js";
-
-/** The length of an online payment's ID. */
-const ONLINE_ID_LENGTH = 32;
 
 /** @type {(payment: any, sale: any) => number} */
 const difference = (payment, sale) => Math.abs(paidInAll(payment) - (sale?.request.amount_minor ?? 0));
@@ -20,13 +18,13 @@ const difference = (payment, sale) => Math.abs(paidInAll(payment) - (sale?.reque
 export const warning = (verdict, payment, sale) =>
   verdict !== "paid" && verdict !== "no-sale" && say(`match-${verdict}`, { sum: money(difference(payment, sale), payment.currency) });
 
-/** @type {(payment: any, sale: any, list: any[]) => any} Adds to a payment that is too small the others of its payer during this sale. */
-export function withEarlier(payment, sale, list) {
-  const isShort = (/** @type {any} */ it) => matchSale({ ...it, earlier: [] }, sale) === "too-little";
-  if (!payment.counterparty || !isShort(payment)) return payment;
-  const isOther = (/** @type {any} */ it) => it.counterparty === payment.counterparty && idOf(it) !== idOf(payment) && sale.arrivals?.includes(idOf(it));
-  return { ...payment, earlier: list.filter((it) => isOther(it) && sureness(it).sure && isShort(it)) };
-}
+/** @type {(sale: any, list: any[]) => any[]} The payments that arrived during a sale and may be meant for it, oldest first. */
+export const arrivalsOf = (sale, list) => (sale?.arrivals ?? []).flatMap((/** @type {string} */ id) =>
+  list.filter((it) => idOf(it) === id && sureness(it).sure && /^(unconfirmed|too-)/.test(matchSale(it, sale))));
+
+/** @type {(payment: any, sale: any, list: any[]) => any} Adds to a payment the others of its payer during this sale. */
+export const withEarlier = (payment, sale, list) =>
+  ({ ...payment, earlier: arrivalsOf(sale, list).filter((it) => it.counterparty && it.counterparty === payment.counterparty && idOf(it) !== idOf(payment)) });
 
 /** @type {(props: { payment: any, sale: any }) => unknown} Adds up a sale that was paid in several parts. */
 export function InAll({ payment, sale }) {
@@ -34,18 +32,33 @@ export function InAll({ payment, sale }) {
   return minor > payment.amount_minor && html`<p class="lead">${say("match-in-all", { sum: money(minor, payment.currency) })}</p>`;
 }
 
-/** Offers the latest payment that arrived during this sale and may be meant for it. */
-export function Candidate(/** @type {any} */ { list, received, go, children }) {
-  const sale = storedSale();
-  const judged = (sale?.arrivals ?? []).flatMap((/** @type {string} */ id) => list.filter((/** @type {any} */ it) => idOf(it) === id && sureness(it).sure))
-    .map((/** @type {any} */ it) => withEarlier(it, sale, list)).map((/** @type {any} */ payment) => ({ payment, verdict: matchSale(payment, sale) }));
-  const { payment, verdict } = judged.findLast((/** @type {any} */ it) => it.verdict === "unconfirmed")
-    ?? judged.findLast((/** @type {any} */ it) => it.verdict.startsWith("too-")) ?? {};
-  if (!payment) return children;
-  return html`<div class="card" role="status"><p><b>${money(paidInAll(payment), payment.currency)} ${say("from", { name: called(payment) })}</b><br />${warning(verdict, payment, sale)}</p>
-    <div class="answers">${verdict === "unconfirmed" ? html`<button class="or" onClick=${() => received(payment, sale)}>${say("match-use")}</button>`
-      : html`<button class="or" onClick=${() => go("CheckPayment", { payment, verdict, sale })}>${say("look")}</button>`}</div></div>`;
+/** Lists what may be meant for the sale, a payer's payments together, and the last payment for it that did not count. */
+export function Candidates(/** @type {any} */ { sale, list, received, seen, go, children }) {
+  const arrivals = arrivalsOf(sale, list);
+  const isLast = (/** @type {any} */ { counterparty }, /** @type {number} */ at) => !counterparty || arrivals.findLastIndex((it) => it.counterparty === counterparty) === at;
+  const card = (/** @type {any} */ payment, /** @type {unknown} */ text, /** @type {unknown} */ answers) => html`<div class="card" role="status" key=${idOf(payment)}>
+    <p><b>${money(paidInAll(payment), payment.currency)} ${say("from", { name: called(payment) })}</b><br />${text}</p><div class="answers">${answers}</div></div>`;
+  const cards = arrivals.filter(isLast).map((it) => withEarlier(it, sale, list)).map((payment) => {
+    const verdict = matchSale(payment, sale);
+    const no = () => {
+      decline(payment);
+      seen(payment);
+    };
+    const yes = () => (verdict === "unconfirmed" ? received(payment, sale) : go("CheckPayment", { payment, verdict, sale }));
+    return card(payment, [verdict !== "unconfirmed" && warning(verdict, payment, sale), say("match-unconfirmed")].filter(Boolean).join(". "),
+      html`<button class="or" onClick=${no}>${say("no")}</button><button class="or" onClick=${yes}>${say("match-use")}</button>`);
+  });
+  const failed = list.find((/** @type {any} */ it) => isFailed(it, sale));
+  if (failed) {
+    cards.push(card(failed, sureness(failed).ended ? `✕ ${say("nothing")} ${why(failed)}` : `! ${sureness(failed).text}`,
+      html`<button class="or" onClick=${() => go("Detail", { payment: failed })}>${say("look")}</button>`));
+  }
+  return cards.length > 0 ? cards : children;
 }
+
+/** @type {(payment: any, sale: any) => boolean} Whether it was meant for the sale, but is refused or in doubt. */
+export const isFailed = (payment, sale) =>
+  payment.direction === "in" && isAddressed(payment, sale) && Boolean(sureness(payment).ended || sureness(payment).disputed);
 
 /** The shop's screen for a genuine payment that is not what it asked for. Going back leaves the sale open. */
 export function CheckPayment(/** @type {any} */ { payment: scanned, verdict, sale, list, claims, received, go }) {
@@ -56,15 +69,14 @@ export function CheckPayment(/** @type {any} */ { payment: scanned, verdict, sal
   const askForRest = () => {
     const whole = /** @type {import("./voucher-sale.js").Whole} */ (wholeOf(sale));
     countTowards(whole, payment);
-    requestRest(whole, paidTowards(claims, whole)).then((rest) => (rest ? go("Ask", rest) : go("Home")), (refused) => setProblem(refused.message));
+    requestRest(whole, paidTowards(claims, whole)).then((rest) => go(rest ? "Ask" : "Home"), (refused) => setProblem(refused.message));
   };
   const giveChange = () => {
     received(payment, sale);
-    go("Refund", { payment, initial: minor });
+    go("Refund", changeOwed([payment, ...payment.earlier ?? []]).map((it) => ({ payment: it.payment, initial: it.minor }))[0]);
   };
-  const canRefund = !payment.external && !payment.hold && (payment.id || payment.ref?.length === ONLINE_ID_LENGTH);
   const action = verdict === "too-little" ? html`<button class="do" onClick=${askForRest}>${say("sale-ask", { sum })}</button>`
-    : verdict === "too-much" && canRefund && html`<button class="do" onClick=${giveChange}>${say("refund-do", { sum })}</button>`;
+    : verdict === "too-much" && isRefundable(payment) && html`<button class="do" onClick=${giveChange}>${say("refund-do", { sum })}</button>`;
   const asked = sale?.request.amount_minor;
   return html`<section class="screen check"><${Bar} title=${time >= dayOf(bankNow()) ? clock(time) : `${day(time)}, ${clock(time)}`} />
     <${Slip} name=${say("from", { name: called(payment) })} seal=${called(payment)}>
@@ -74,5 +86,5 @@ export function CheckPayment(/** @type {any} */ { payment: scanned, verdict, sal
         ${sale && html`<p class="lead">${asked ? say("match-open-sum", { sum: money(asked, payment.currency) }) : say("match-open")}</p>`}</div>
       <${Problem} text=${problem} /></${Slip}>
     ${verdict.startsWith("too-") && html`<div class="links"><button class="text" onClick=${() => received(payment, sale)}>${say("match-accept")}</button></div>`}
-    <${Dock}><button class=${action ? "or" : "do"} onClick=${() => (sale ? go("Ask", sale) : go("Home"))}>${say("back")}</button>${action}</${Dock}></section>`;
+    <${Dock}><button class=${action ? "or" : "do"} onClick=${() => go(sale ? "Ask" : "Home")}>${say("back")}</button>${action}</${Dock}></section>`;
 }

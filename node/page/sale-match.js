@@ -4,8 +4,8 @@
 /**
  * @typedef {{ id?: string, ref?: string, kind: string, request?: string | null, amount_minor: number, returned_minor?: number,
  *   time?: number, signed_at?: number, earlier?: Payment[] }} Payment `earlier` are its payer's other payments towards the sale.
- * @typedef {{ request: { request: string, amount_minor?: number | null }, time?: number, arrivals?: string[] }} Sale `arrivals` are the IDs of the
- *   payments that arrived while it was open.
+ * @typedef {{ request: { request: string, amount_minor?: number | null }, replaced?: string[], time?: number, arrivals?: string[] }} Sale
+ *   `replaced` are the IDs of its earlier requests, and `arrivals` those of the payments that arrived while it was open.
  * @typedef {"paid" | "no-sale" | "unconfirmed" | "too-little" | "too-much" | "other-sale" | "earlier" | "seen" | "refund"} Verdict
  */
 
@@ -16,6 +16,9 @@ export const FRESH_S = 600;
 
 /** @param {Payment} payment */
 export const isForOneSale = (payment) => Boolean(payment.request?.startsWith(ONE_SALE));
+
+/** @type {(payment: { request?: string | null }, sale?: Sale | null) => boolean} Whether it pays one of the sale's own requests. */
+export const isAddressed = ({ request }, sale) => Boolean(sale && request && [sale.request.request, ...sale.replaced ?? []].includes(request));
 
 /** @param {Payment} payment The device's payments have an `id`, and the account's a `ref`. */
 export const idOf = (payment) => payment.id ?? payment.ref ?? "";
@@ -33,9 +36,9 @@ export const paidInAll = ({ amount_minor: minor, earlier = [] }) => earlier.redu
  * @returns {Verdict}
  */
 export function matchSale(payment, sale, { isScanned = false, isKnown = false, isOld = false, isForeign = false } = {}) {
-  const isAddressed = Boolean(sale) && payment.request === sale?.request.request;
-  const asked = sale?.request.amount_minor;
-  if (!isAddressed) {
+  const [isOwn, asked] = [isAddressed(payment, sale), sale?.request.amount_minor];
+  if (isOwn && payment.amount_minor === asked) return "paid";
+  if (!isOwn) {
     if (payment.returned_minor || (isKnown && !sale?.arrivals?.includes(idOf(payment)))) return "seen";
     if (payment.kind === "refund") return asked ? "refund" : "no-sale";
     if (isForeign || (sale && isForOneSale(payment))) return "other-sale";
@@ -43,5 +46,5 @@ export function matchSale(payment, sale, { isScanned = false, isKnown = false, i
     if (!sale) return "no-sale";
   }
   if (asked && paidInAll(payment) !== asked) return paidInAll(payment) < asked ? "too-little" : "too-much";
-  return isAddressed || isScanned ? "paid" : "unconfirmed";
+  return isOwn || isScanned ? "paid" : "unconfirmed";
 }

@@ -1,26 +1,32 @@
-// The sale that is open: one request until it is paid or taken back, whatever becomes of the page meanwhile.
+// The open sale. It lasts until it is paid or ended, whatever becomes of the page, and outlives the requests that ask for it.
 
-import { ask, phone } from "/page/device.js";
-import { storage } from "/page/fallback-storage.js";
+import { ask } from "/page/device.js";
+import { storage, storedList } from "/page/fallback-storage.js";
 import { bankNow, waitsForPayee } from "/page/payment.js";
-import { idOf } from "/page/sale-match.js";
+import { oweChange } from "/page/sale-change.js";
+import { idOf, isAddressed } from "/page/sale-match.js";
 
 const KEPT = "sale";
 
-/** The last unpaid sale, even if its request has expired. */
-export const storedSale = () => JSON.parse(storage.getItem(KEPT) ?? "null");
+/** The sale that waits to be paid, or null. Its request may have expired. */
+export const openSale = () => JSON.parse(storage.getItem(KEPT) ?? "null");
+const store = (sale) => storage.setItem(KEPT, JSON.stringify(sale));
+const update = (change) => openSale() && store({ ...openSale(), ...change(openSale()) });
 
-/** The request that waits to be paid, with what it is for; nothing when there is none. */
-export function openSale() {
-  const sale = storedSale();
-  return sale && sale.request.expires > bankNow({ clock_ahead_s: sale.ahead }) ? sale : null;
-}
-
-const RESTS = "sale-rests";
-const RESTS_MAX = 300;
-
-/** The latest requests for the rest of a sale, as pairs of request ID and sale ID. */
-export const restRequests = () => JSON.parse(storage.getItem(RESTS) ?? "[]");
+/** Requests for the rest of a sale, as pairs of request ID and sale ID. */
+export const restRequests = storedList("sale-rests", 300);
+/** Requests that have replaced others, each with the first one's ID. */
+export const renewals = storedList("sale-renewals", 300);
+/** Payments that paid only a part of a sale, each as its ID, the sale's ID and its amount. */
+export const partPayments = storedList("sale-parts", 300);
+/** Payments that their payers' clocks date before their sales, each as its ID and the sale's time. */
+export const saleTimes = storedList("sale-times", 300);
+/** The offline sales that the shop has moved on from. They can still be paid. */
+export const leftSales = storedList("left-sales", 20);
+/** The requests of cancelled sales. The bank's counter takes money for one until it has heard of that. */
+export const cancelled = storedList("cancelled", 300);
+/** The requests that the bank has yet to hear are closed. */
+const withdrawn = storedList("withdrawn", Infinity);
 
 /** Creates a request. A wallet without a link to its bank makes bare codes, which need its name added. */
 export async function createRequest(terms) {
@@ -28,110 +34,111 @@ export async function createRequest(terms) {
   return /^hundi:/i.test(request.uri) ? { ...request, ...(await ask("/v1/requests/name", { uri: request.uri })) } : request;
 }
 
-/** Asks for a sum, which may be the rest of a `whole` sale. It inherits the `earlier` arrivals that were not counted. */
-export async function begin(minor, memo, whole, earlier = []) {
-  const arrivals = earlier.filter((it) => !isPartPayment(it));
-  const sale = { request: await createRequest({ amount_minor: minor || null, memo }), memo, whole, arrivals, time: bankNow() };
-  leave();
-  // The request expires by the bank's clock.
-  sale.ahead = (await phone())?.clock_ahead_s;
-  if (whole) storage.setItem(RESTS, JSON.stringify([...restRequests(), [sale.request.request, whole.id]].slice(-RESTS_MAX)));
-  storage.setItem(KEPT, JSON.stringify(sale));
-  return sale;
+/** Asks for a sum. As the rest of a `whole` sale, it cancels the sale that it `replaces`, and inherits the arrivals that were not counted. */
+export async function begin(minor, memo, whole, replaces) {
+  const request = await createRequest({ amount_minor: minor || null, memo });
+  if (replaces) cancel(replaces);
+  else leave();
+  if (whole) restRequests.add([request.request, whole.id]);
+  store({ request, memo, whole, arrivals: replaces?.arrivals?.filter((it) => !isPartPayment(it)) ?? [], time: replaces?.time ?? bankNow() });
+}
+
+/** So many replaced requests still pay their sale. The first is always among them. */
+const REPLACED_MAX = 50;
+
+/** Gives a sale a new request, because its own has expired or was used by a refused payment. */
+export async function renew({ request: old, memo, whole, replaced = [] }) {
+  const request = await createRequest({ amount_minor: old.amount_minor, memo });
+  if (openSale()?.request.request !== old.request) return;
+  const [first, ...later] = [...replaced, old.request];
+  update(() => ({ request, replaced: [first, ...later.slice(-REPLACED_MAX)] }));
+  renewals.add([request.request, first]);
+  if (whole) restRequests.add([request.request, whole.id]);
+  if (old.expires >= bankNow()) withdraw(old);
 }
 
 const ARRIVALS_MAX = 20;
 
 /** Notes payments that arrive during the sale. They may be meant for it. */
-export function noteArrivals(payments) {
-  const sale = storedSale();
-  if (sale && payments.length > 0) storage.setItem(KEPT, JSON.stringify({ ...sale, arrivals: [...sale.arrivals ?? [], ...payments.map(idOf)].slice(-ARRIVALS_MAX) }));
+export const noteArrivals = (payments) =>
+  payments.length > 0 && update(({ arrivals = [] }) => ({ arrivals: [...new Set([...arrivals, ...payments.map(idOf)])].slice(-ARRIVALS_MAX) }));
+
+/** Notes that a payment, with its payer's earlier ones, is not for the sale. */
+export function decline(payment) {
+  const ids = [payment, ...payment.earlier ?? []].map(idOf);
+  update(({ arrivals = [] }) => ({ arrivals: arrivals.filter((it) => !ids.includes(it)) }));
 }
 
-const PARTS = "sale-parts";
-
-/** The latest payments that paid only a part of a sale, each as its ID, the sale's ID and its amount. */
-export const partPayments = () => JSON.parse(storage.getItem(PARTS) ?? "[]");
-
-export const isPartPayment = (id) => partPayments().some(([other]) => other === id);
+export const isPartPayment = (id) => partPayments.all().some(([other]) => other === id);
 
 /** Counts a payment towards a `whole` sale, once. */
 export function countTowards(whole, payment) {
   payment.earlier?.forEach((it) => countTowards(whole, it));
-  const others = partPayments().filter(([id]) => id !== idOf(payment));
-  storage.setItem(PARTS, JSON.stringify([...others, [idOf(payment), whole.id, payment.amount_minor]].slice(-RESTS_MAX)));
+  partPayments.remove(([id]) => id === idOf(payment));
+  partPayments.add([idOf(payment), whole.id, payment.amount_minor]);
 }
 
 /** Ends a sale that a payment has paid. The bank is told, unless the device has taken a payment for this very request. */
 export function complete(sale, payment) {
-  const isAddressed = payment.request === sale.request.request;
-  if ((sale.whole && !isAddressed) || payment.earlier?.length) countTowards(sale.whole ?? { id: sale.request.request }, payment);
-  if (payment.id && isAddressed) forget(sale);
+  if ((sale.whole && !isAddressed(payment, sale)) || payment.earlier?.length) countTowards(sale.whole ?? { id: sale.request.request }, payment);
+  if (payment.signed_at < sale.time) saleTimes.add([idOf(payment), sale.time]);
+  oweChange([payment, ...payment.earlier ?? []], sale.request.amount_minor);
+  if (payment.id && payment.request === sale.request.request) forget(sale);
   else close(sale);
 }
 
-const end = () => storage.removeItem(KEPT);
-
 /** Records that its code was shown offline, so that a customer may pay it unseen. */
-export const markOffline = () => storedSale() && storage.setItem(KEPT, JSON.stringify({ ...storedSale(), isOffline: true }));
+export const markOffline = () => update(() => ({ isOffline: true }));
 
-const LEFT = "left-sales";
-const LEFT_MAX = 20;
-
-/** The offline sales that the shop has moved on from. They can still be paid. */
-export const leftSales = () => JSON.parse(storage.getItem(LEFT) ?? "[]");
-const otherLeft = ({ request }) => leftSales().filter((it) => it.request.request !== request.request);
+/** Whether two states are of the same sale. */
+const isSame = (one, other) => isAddressed(one.request, other) || isAddressed(other.request, one);
 
 /** Moves on to the next customer without cancelling. */
 export function leave() {
-  const sale = storedSale();
-  if (sale?.isOffline && sale.request.amount_minor) storage.setItem(LEFT, JSON.stringify([...otherLeft(sale), { time: bankNow(), ...sale }].slice(-LEFT_MAX)));
-  end();
+  const sale = openSale();
+  if (!sale) return;
+  forget(sale);
+  if (sale.isOffline && sale.request.amount_minor) leftSales.add({ time: bankNow(), ...sale });
 }
 
 /** Makes a sale that was left the open one again. */
 export function resume(sale) {
   leave();
-  storage.setItem(KEPT, JSON.stringify(sale));
-  return sale;
+  leftSales.remove((it) => isSame(it, sale));
+  store(sale);
 }
 
 function forget(sale) {
-  end();
-  storage.setItem(LEFT, JSON.stringify(otherLeft(sale)));
+  if (openSale() && isSame(openSale(), sale)) storage.removeItem(KEPT);
+  leftSales.remove((it) => isSame(it, sale));
 }
 
-/** Ends it, and has the bank refuse further online payments. The device still accepts offline ones: sale-cards.js asks about them. */
-function close(sale) {
-  forget(sale);
-  storage.setItem(WITHDRAWN, JSON.stringify([...withdrawn(), sale.request.request]));
+/** Has the bank refuse further online payments. The device still accepts offline ones: sale-cards.js asks about them. */
+function withdraw({ request }) {
+  withdrawn.add(request);
   tellWithdrawn();
+}
+
+function close(sale) {
+  const { request } = openSale() && isSame(openSale(), sale) ? openSale() : sale;
+  forget(sale);
+  withdraw(request);
 }
 
 export function cancel(sale) {
   close(sale);
-  storage.setItem(CANCELLED, JSON.stringify([...cancelled(), sale.request.request].slice(-CANCELLED_MAX)));
+  cancelled.add(...sale.replaced ?? [], sale.request.request);
 }
-
-const CANCELLED = "cancelled";
-/** So many cancelled sales are remembered. */
-const CANCELLED_MAX = 100;
-
-/** The sales that somebody has cancelled. The bank's counter takes money for one until it has heard of that. */
-export const cancelled = () => JSON.parse(storage.getItem(CANCELLED) ?? "[]");
-
-const WITHDRAWN = "withdrawn";
-const withdrawn = () => JSON.parse(storage.getItem(WITHDRAWN) ?? "[]");
 
 /** Tells the bank what was taken back, so that its counter takes no money for it; without a network the next time. */
 export async function tellWithdrawn() {
-  for (const request of withdrawn()) {
+  for (const request of withdrawn.all()) {
     try {
       await ask("/v1/account/withdrawn", { about: request });
     } catch ({ status }) {
       if (status === 0) return;
     }
-    storage.setItem(WITHDRAWN, JSON.stringify(withdrawn().filter((it) => it !== request)));
+    withdrawn.remove((it) => it === request);
   }
 }
 

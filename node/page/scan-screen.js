@@ -28,16 +28,16 @@ const isAliasOrNumber = (text) => /(^|\W)[@＠]|pay=%40|^(tel:)?([^\p{L}\p{Nd}]*
  * @param {any} props
  */
 export function Scan(props) {
-  const { own, balance, freshness, scanned, typed, collects, isForSale = false, isPayer } = props;
+  const { own, balance, freshness, scanned, typed, collects, isPayer } = props;
   const { read: collect, progress } = useCollect(props, replace);
   // Back returns to the scanner from what it has found, but not to a link, which would be read again.
   const next = scanned ? replace : go;
   /** @type {(text: string, isSeen: boolean) => Promise<boolean>} */
   const read = async (text, isSeen) => {
-    if (isVoucher(text)) return takeScanned(text, { own, balance, go, isForSale });
+    if (isVoucher(text)) return takeScanned(text, { own, balance, go });
     if (isPayment(text) || isReceipt(text)) return collect(text);
     if (own && isShort(text) && (collects || !isAliasOrNumber(text))) {
-      replace("ShortCode", { typed: text.trim(), isForSale });
+      replace("ShortCode", { typed: text.trim() });
       return true;
     }
     if (collects) throw new Error(say("not-payment"));
@@ -59,7 +59,7 @@ export function Scan(props) {
   };
   /** @type {(screen: string, word: string) => unknown} */
   const link = (screen, word) => own && !collects && !isPayer && html`<button class="text" onClick=${() => go(screen, { typed })}>${say(word)}</button>`;
-  const bySound = own && collects && html`<button class="text" onClick=${() => go("HearVoucher", { isForSale })}>${say("by-sound")}</button>`;
+  const bySound = own && collects && html`<button class="text" onClick=${() => go("HearVoucher")}>${say("by-sound")}</button>`;
   const purpose = collects ? "scan-payer" : isPayer && "scan-answer";
   return html`<section class="screen"><${Bar} title=${say(purpose || "pay")}><span class="soft small" role="status">${progress}</span>
       ${typed?.sum && html`<b>${typing(typed.sum, balance.currency)}</b>`}</${Bar}>

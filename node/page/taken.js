@@ -6,7 +6,8 @@ import { Problem } from "/page/codes.js";
 import { atCounter, why } from "/page/online.js";
 import { Back, Bar, Dock, Icon, Sum, Yet } from "/page/parts.js";
 import { bankNow } from "/page/payment.js";
-import { openSale, storedSale } from "/page/sale.js";
+import { dismissChange, oweChange } from "/page/sale-change.js";
+import { openSale } from "/page/sale.js";
 import { paidInParts, paidTowards, requestRest, wholeOf } from "/page/voucher-sale.js";
 import { OWN, stored } from "/page/voucher-store.js";
 import { clock, day, has, money, say, shortDay } from "/page/words.js";
@@ -20,25 +21,25 @@ export const refusal = (refused) => (refused.status === 0 ? say("not-reached") :
 /** A scanner that types says the same once more with its Enter key: that is no second voucher. */
 let taking = null;
 
-/** The time and sale of a voucher taken now. If it was scanned from a sale's screen, that sale counts even after its code has expired. */
-const details = (own, isForSale) => ({ time: Math.floor(bankNow(own)), sale: wholeOf(isForSale ? storedSale() : openSale()) });
+/** The time and sale of a voucher taken now. */
+const details = (own) => ({ time: Math.floor(bankNow(own)), sale: wholeOf(openSale()) });
 
 /** Whether this phone made the voucher. Claiming it would cancel it. */
 const isOwn = async (text) => (await stored(OWN)).some((it) => it.vouchers && text.includes(it.vouchers[0].code));
 
 /** Takes what a scanner has read, and shows it. */
-export async function takeScanned(text, { own, balance, go, isForSale = false }) {
+export async function takeScanned(text, { own, balance, go }) {
   if (!own) throw new Error(say("voucher-phones"));
   if (await isOwn(text)) throw new Error(say("refused-voucher-own"));
-  if (taking?.text !== text.trim()) taking = { text: text.trim(), done: take(text, balance.currency, own, details(own, isForSale)) };
+  if (taking?.text !== text.trim()) taking = { text: text.trim(), done: take(text, balance.currency, own, details(own)) };
   go("Taken", { ...(await taking.done.finally(() => { taking = null; })), isAtTill: true });
   return true;
 }
 
 const stateOf = (claim) => claim.outcome ?? (claim.isSecond ? "second" : "open");
 
-/** Whether its shop has to read what became of a claim. */
-export const isNews = (it) => it.is_own && !["open", "paid", it.read].includes(stateOf(it));
+/** Whether its shop has to read what became of a claim. That it was paid is news only if it had to wait for a network. */
+export const isNews = (it) => it.is_own && !["open", it.read].includes(stateOf(it)) && (stateOf(it) !== "paid" || it.read === "open");
 
 const marks = (claim) => (isPaid(claim) ? "●●●" : counts(claim) ? "◔" : "✕");
 
@@ -62,14 +63,16 @@ const Pending = ({ claim }) => html`<p class="checked"><${Icon} name="shield" />
   <p class="soft small">${say("claim-until", { time: lastMoment(claim.until) })}</p>`;
 
 /** `again` says that it was scanned once more, and `isAtTill` that its sale is in progress. */
-export function Taken({ claims, id, again, isAtTill, balance: { currency }, go }) {
+export function Taken({ claims, id, again, isAtTill, isAway, balance: { currency }, go }) {
   const claim = claims.find((it) => it.id === id);
   const [state, sale] = [claim && stateOf(claim), !again && claim?.sale];
   const paid = sale && paidTowards(claims, sale);
   const [problem, setProblem] = useState("");
   const updating = useRef(null);
-  useEffect(() => { if (claim && isNews(claim)) markRead(id, state); }, [state]);
+  useEffect(() => { if (claim && (isNews(claim) || (state === "open" && isAway))) markRead(id, state); }, [state]);
   useLayoutEffect(() => { if (sale && isAtTill) updating.current = requestRest(sale, paid).catch((it) => setProblem(it.message)); }, [paid]);
+  // Change stays owed until she confirms it with Done.
+  useEffect(() => { if (sale?.total > 0 && isAtTill) oweChange([{ ref: id, amount_minor: paid }], sale.total); }, [paid]);
   if (!claim) return html`<section class="screen" aria-busy="true"></section>`;
   const leave = (next) => () => Promise.resolve(updating.current).then(next);
   const due = sale && isAtTill ? sale.total - paid : 0;
@@ -82,7 +85,7 @@ export function Taken({ claims, id, again, isAtTill, balance: { currency }, go }
       ${again ? html`<p class="lead">${say("claim-before", { time: shortDay(claim.time) })}</p>`
         : state === "open" ? html`<${Pending} claim=${claim} />` : html`<p>${say(`claim-${state}-why`)}</p>`}</div><${Problem} text=${problem} /></div>
     <${Dock}><button class="or" onClick=${leave(() => go("Scan", { collects: true }))}>${say("voucher-next")}</button>
-      <button class="do" onClick=${leave(() => (openSale() ? go("Ask", openSale()) : go("Home")))}>
+      <button class="do" onClick=${leave(() => { if (isAtTill) dismissChange(id); go(openSale() ? "Ask" : "Home"); })}>
         ${due > 0 ? say("sale-ask", { sum: money(due, currency) }) : say("done")}</button></${Dock}></section>`;
 }
 
@@ -90,19 +93,20 @@ export function Taken({ claims, id, again, isAtTill, balance: { currency }, go }
 export const isShort = (text) => /^\s*\w{4}-\w{4}-\w{4}\s*$/.test(text);
 
 /** A short code, which only the bank can check. */
-export function ShortCode({ typed = "", own, balance, isForSale, go }) {
+export function ShortCode({ typed = "", own, balance, go }) {
   const [code, setCode] = useState(typed);
   const [{ isBusy, problem, taken }, setState] = useState({});
   // The bank has paid, so a full storage must not look like a refusal.
-  const show = (taken) => keepRedeemed(taken, details(own, isForSale)).then((it) => go("Taken", { ...it, isAtTill: true }), () => setState({ taken }));
+  const show = (taken) => keepRedeemed(taken, details(own)).then((it) => go("Taken", { ...it, isAtTill: true }), () => setState({ taken }));
   const send = () => {
     setState({ isBusy: true });
     atCounter("/v1/vouchers/take", { code }).then((taken) => (taken.currency === balance.currency ? show(taken) : setState({ taken })),
       (refused) => setState({ problem: refused.status === 0 ? say("short-away") : refusal(refused) }));
   };
   if (taken) {
-    return html`<section class="screen green"><${Bar} title=${say("voucher-number", taken)} />
-      <div class="middle" role="status"><${Sum} minor=${taken.amount_minor} currency=${taken.currency} /><p class="lead">${say("claim-paid-why")}</p></div>
+    return html`<section class="screen ${openSale() ? "" : "green"}"><${Bar} title=${say("voucher-number", taken)} />
+      <div class="middle" role="status"><${Sum} minor=${taken.amount_minor} currency=${taken.currency} /><p class="lead">${say("claim-paid-why")}</p>
+        ${openSale() && html`<${Yet}>! ${say("match-open")}</${Yet}>`}</div>
       <${Dock}><${Back} kind="do" go=${go} text=${say("done")} /></${Dock}></section>`;
   }
   return html`<section class="screen"><${Bar} title=${say("short-type")} />

@@ -5,7 +5,7 @@
 
 import { html, useEffect } from "/page/vendor/preact.js";
 import { counts, isPaid } from "/page/claims.js";
-import { begin, cancel, openSale, partPayments, storedSale } from "/page/sale.js";
+import { begin, cancel, openSale, partPayments } from "/page/sale.js";
 import { money, say } from "/page/words.js";
 
 /**
@@ -15,11 +15,11 @@ import { money, say } from "/page/words.js";
  */
 
 /** @type {(sale: any) => Whole | undefined} */
-export const wholeOf = (sale) => sale?.whole ?? (sale && { id: sale.request.request, total: sale.request.amount_minor ?? 0, memo: sale.memo });
+export const wholeOf = (sale) => sale?.whole ?? (sale && { id: sale.replaced?.[0] ?? sale.request.request, total: sale.request.amount_minor ?? 0, memo: sale.memo });
 
 /** @param {Whole} whole Sums the payments, other than vouchers, that were counted towards it. */
 export const paidInParts = (whole) =>
-  partPayments().reduce((/** @type {number} */ sum, /** @type {[string, string, number]} */ [, id, minor]) => sum + (id === whole.id ? minor : 0), 0);
+  partPayments.all().reduce((/** @type {number} */ sum, /** @type {[string, string, number]} */ [, id, minor]) => sum + (id === whole.id ? minor : 0), 0);
 
 /** @type {(claims: Claim[], whole: Whole) => number} */
 export const paidTowards = (claims, whole) =>
@@ -29,15 +29,15 @@ export const paidTowards = (claims, whole) =>
  * Makes the open sale ask for the rest, or ends it. Reopens it if a voucher that had completed it was refused.
  * @param {Whole} whole
  * @param {number} paid
- * @returns {Promise<any>} The new sale, if one began.
+ * @returns {Promise<boolean>} Whether a sale is open.
  */
 export const requestRest = (whole, paid) => navigator.locks.request("sale", async () => {
-  const [sale, due] = [storedSale(), whole.total - paid];
-  if (wholeOf(sale)?.id === whole.id) {
-    if ((sale.request.amount_minor ?? 0) === due) return null;
-    cancel(sale);
-  }
-  return due > 0 && !openSale() ? begin(due, whole.memo, whole, wholeOf(sale)?.id === whole.id ? sale.arrivals : []) : null;
+  const [sale, due] = [openSale(), whole.total - paid];
+  const isOpen = wholeOf(sale)?.id === whole.id;
+  if (isOpen && (sale.request.amount_minor ?? 0) === due) return true;
+  if (due > 0 && (isOpen || !sale)) await begin(due, whole.memo, whole, sale);
+  else if (isOpen) cancel(sale);
+  return Boolean(openSale());
 });
 
 /**

@@ -1,6 +1,7 @@
 // What waits for somebody: a card each, on the first screen.
 
 import { html, useState } from "/page/vendor/preact.js";
+import { markRead } from "/page/claims.js";
 import { Problem } from "/page/codes.js";
 import { family, familyFeature } from "/page/family.js";
 import { NOTICES, billOf } from "/page/groups.js";
@@ -50,11 +51,14 @@ function ofVillage(own, go) {
 /** What became of a voucher, unless it was simply paid; and those that the bank has not answered. */
 function ofVouchers(claims, currency, go) {
   const look = (screen, parts) => html`<button class="or" onClick=${() => go(screen, parts)}>${say("look")}</button>`;
-  const [news, open] = [claims.find(isNews), claims.filter((it) => it.is_own && !it.outcome && !it.isSecond)];
+  const [news, open] = [claims.find((it) => isNews(it) && it.outcome !== "paid"), claims.filter((it) => it.is_own && !it.outcome && !it.isSecond)];
   const sum = (all) => money(all.reduce((sum, it) => sum + it.amount_minor, 0), currency);
-  const lost = claims.filter((it) => isNews(it) && it.outcome !== "again");
+  const lost = claims.filter((it) => isNews(it) && !["again", "paid"].includes(it.outcome));
   const text = () => (lost.length > 0 ? say(lost.length > 1 ? "claims-news" : "claim-news", { sum: sum(lost) }) : say("claim-news-again", { sum: sum([news]) }));
   if (news) return [html`<${Card} key="voucher" mark="!" text=${text()}>${look("Taken", { id: (lost[0] ?? news).id })}</${Card}>`];
+  const paid = claims.filter(isNews);
+  if (paid.length > 0) return [html`<${Card} key="voucher" mark="✓" text=${say("claims-paid", { sum: sum(paid) })}>
+    <button class="or" onClick=${() => paid.forEach((it) => markRead(it.id, "paid"))}>${say("ok")}</button></${Card}>`];
   if (open.length > 0) return [html`<${Card} key="voucher" mark="◔" text=${say("claims-wait", { sum: sum(open), time: lastMoment(Math.min(...open.map((it) => it.until))) })}>${look("Vouchers")}</${Card}>`];
   const carried = carries() && claims.findLast((it) => !it.is_own && !it.isLeft);
   return carried ? [html`<${Card} key="voucher" mark=${html`<${Icon} name="box" />`} text=${say(claims.some((it) => !it.outcome) ? "claims-carried" : "claims-answered")} />`] : [];

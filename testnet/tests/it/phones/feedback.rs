@@ -1,6 +1,7 @@
 //! Tests the wallet's feedback: each payment is announced once, the history is complete, and every
 //! error offers a next step.
 
+use super::sale::shows;
 use super::save_screenshot;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::test_bank::Counter;
@@ -147,7 +148,7 @@ fn errors_are_explained_with_next_step() {
     shop.press("Get paid").unwrap();
     shop.sees("Do you mean 12.50 or 1250?").unwrap();
 
-    // An expired QR code is no longer displayed.
+    // An expired QR code is replaced once, although the new one is expired by the page's clock too.
     let request =
         call_device(&shop, "/v1/requests", &json!({ "amount_minor": 4_000, "expires_s": 600 }));
     shop.run(&format!(
@@ -156,15 +157,10 @@ fn errors_are_explained_with_next_step() {
     .unwrap();
     shop.sees("Hold this to their phone").unwrap();
     shop.run("window.now = Date.now; Date.now = () => window.now() + 601_000").unwrap();
-    shop.sees("This code has expired").unwrap();
-    save_screenshot(&shop, "code-ended-dark");
-    let anew = "[...document.querySelectorAll('button')].find((it) => it.textContent === 'Show a new code').click(); Date.now = window.now";
-    shop.run(anew).unwrap();
-    let is_new = format!(
-        "return JSON.parse(localStorage.sale ?? 'null')?.request.request > '' && !localStorage.sale.includes({})",
-        request["request"]
-    );
-    shop.until(|| Ok(shop.run(&is_new)? == true), "a new code").unwrap();
+    let replaced = || shop.run("return JSON.parse(localStorage.sale).replaced");
+    shop.until(|| Ok(replaced()?.is_array() && shows(&shop, ".code")), "a new code").unwrap();
+    assert_eq!(replaced().unwrap(), json!([request["request"]]));
+    shop.run("Date.now = window.now").unwrap();
 
     shop.run("navigator.clipboard.writeText = () => Promise.reject(new Error('no'))").unwrap();
     shop.press("Copy it as a link").unwrap();

@@ -119,7 +119,7 @@ impl Village<'_> {
             priya.sees("You owe ₹250 for earlier offline payments").unwrap();
             priya.press("Back").unwrap();
             priya.sees("Last news from your bank").unwrap();
-            assert_late_payments_are_not_offered(priya);
+            assert_late_payment_is_owed(priya);
             assert_only_the_bank_knows_instalments(priya);
 
             self.run("hundi-testnet courier meena\nhundi-testnet courier meena");
@@ -165,16 +165,11 @@ fn village_trades_for_26_weeks_by_courier() {
     assert_eq!(village.run(&format!("{GATEWAY} audit"))["ok"], true);
 }
 
-/// Checks that the wallet's late payment of ₹250 is owed before the bank has heard of it, and that
-/// the page offers only the rest.
-fn assert_late_payments_are_not_offered(wallet: &Window<'_>) {
-    assert_eq!(ask(wallet, "/v1/wallet/balance")["unreported_minor"], 25_000);
-    let script = "return import('/page/purse.js').then(({ owedHint }) => {
-          const balance = { currency: 'INR', owed_minor: 25000, online: { spendable_minor: 55000 } };
-          return [55000, 55001].map((it) => owedHint(it, {}, balance));
-        })";
-    let expected = json!([false, "You have ₹550. That is not enough for this."]);
-    assert_eq!(wallet.run(script).unwrap(), expected);
+/// Checks that the wallet's late payment of ₹250 is owed before the bank has heard of it.
+fn assert_late_payment_is_owed(wallet: &Window<'_>) {
+    let balance = ask(wallet, "/v1/wallet/balance");
+    assert_eq!([&balance["unreported_minor"], &balance["owed_minor"]], [25_000; 2]);
+    wallet.sees("₹250 owed").unwrap();
 }
 
 /// Checks the page's words for the wallet's sale of ₹40, as if it were a debt with ₹10 unpaid.

@@ -1,7 +1,9 @@
-//! Seeded test of sales between two wallets. For each combination of online and offline, the shop
-//! ends its sale in every possible way and both sides press the optional buttons. Then come wall
-//! codes with right and wrong amounts, and a replaced wallet. Every screen must agree with who ends up
-//! with the money. `HUNDI_TILL_SEED` sets the seed.
+//! Seeded test of sales between wallets. For each combination of online and offline, the shop ends
+//! its sale in every possible way and both sides press the optional buttons. Then come wall codes with
+//! right and wrong amounts, [interruptions], and a replaced wallet. Every screen must agree with who
+//! ends up with the money. `HUNDI_TILL_SEED` sets the seed.
+
+mod interruptions;
 
 use super::recovery::make_code;
 use super::sale::{pay_wall, shows, wall_link};
@@ -11,6 +13,7 @@ use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::tcp_proxy::Road;
 use hundi_testnet::harness::test_bank::{Counter, PHONE};
 use serde_json::Value;
+use std::fmt::Debug;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum ShopAction {
@@ -24,10 +27,17 @@ struct Till<'d> {
     bank: Counter,
     shop: Window<'d>,
     payer: Window<'d>,
+    roads: [Road; 2],
     /// Whether the shop and the payer, in that order, are online.
     is_online: [bool; 2],
     /// Total that the screens have told the shop it will receive, in rupees.
     promised: u64,
+    /// The part of `promised` that the shop cannot know of until both phones are online.
+    unseen: u64,
+    /// The part of `promised` that is a refund which the payer has not seen.
+    unseen_change: u64,
+    /// The part of `promised` that another customer has paid.
+    from_others: u64,
     /// The QR code text of the last payment that the shop scanned.
     old_proof: Option<String>,
 }
@@ -40,13 +50,73 @@ fn offers(phone: &Window<'_>, button: &str) -> bool {
     phone.text().unwrap().contains(button)
 }
 
-impl Till<'_> {
+/// Returns bytes that depend only on the seed and on `about`.
+fn seeded_bytes(about: impl Debug) -> [u8; 32] {
+    let seed = std::env::var("HUNDI_TILL_SEED").unwrap_or_default();
+    *blake3::hash(format!("{seed}{about:?}").as_bytes()).as_bytes()
+}
+
+impl<'d> Till<'d> {
+    fn open(driver: &'d Driver) -> Self {
+        let bank = Counter::open().unwrap();
+        let roads = [0, 1].map(|_| Road::new(bank.people().unwrap()).unwrap());
+        let [shop, payer] = [0, 1].map(|at| {
+            let phone = driver.open_by(PHONE, &roads[at]).unwrap();
+            crate::set_midday_zone(&phone);
+            bank.invite(&phone, ["Ravi", "Asha"][at]).unwrap();
+            bank.join(&phone, |_| ()).unwrap();
+            wait_until_cached(&phone);
+            phone
+        });
+        super::use_payer_home(&payer);
+        Self {
+            bank,
+            shop,
+            payer,
+            roads,
+            is_online: [true; 2],
+            promised: 0,
+            unseen: 0,
+            unseen_change: 0,
+            from_others: 0,
+            old_proof: None,
+        }
+    }
+
+    fn set_links(&mut self, is_online: [bool; 2]) {
+        self.is_online = is_online;
+        for (road, is_online) in self.roads.iter().zip(is_online) {
+            if is_online { road.reopen() } else { road.close() }
+        }
+        for (phone, is_online) in [&self.shop, &self.payer].into_iter().zip(is_online) {
+            phone.sees(if is_online { "You have" } else { "No network" }).unwrap();
+        }
+    }
+
     fn takings(&self) -> u64 {
         let accounts: Value = self.bank.client().get("/v1/accounts").unwrap();
         let shop = accounts["accounts"].as_array().unwrap().iter().find(|it| it["name"] == "Ravi");
         let total: u64 =
             ["balance_minor", "reserved_minor"].iter().filter_map(|it| shop?[it].as_u64()).sum();
         total / 100 - 5_000
+    }
+
+    /// Waits until the figures on both first screens add up to the tally.
+    fn check_figures(&self, step: &str) {
+        const TOTAL: &str = "return [...document.querySelectorAll('.purse .sum, .purse .coming')]
+            .reduce((sum, it) => sum + Number(it.textContent.match(/₹([\\d,]+)/)[1].replaceAll(',', '')), 0)";
+        let paid = self.promised + self.unseen_change - self.from_others;
+        let tally = [5_000 + self.promised - self.unseen, 5_000 - paid];
+        for (phone, rupees) in [&self.shop, &self.payer].into_iter().zip(tally) {
+            let adds_up = || Ok(phone.run(TOTAL)? == rupees);
+            phone.until(adds_up, &format!("{step}: figures that add up to ₹{rupees}")).unwrap();
+        }
+    }
+
+    /// Asserts that nothing on the shop's screen looks like a paid sale.
+    fn check_unpaid(&self, step: &str) {
+        let is_green = shows(&self.shop, ".green, .arrived:not(.doubted)");
+        assert!(!is_green, "{step}: an unpaid sale looks paid: {}", self.shop.text().unwrap());
     }
 
     /// Asserts that neither screen reports a failure for a payment that will settle.
@@ -145,11 +215,17 @@ impl Till<'_> {
                 }
             }
             ShopAction::Cancel => shop.press("Cancel").unwrap(),
-            ShopAction::Back => drop(shop.run("history.back()").unwrap()),
+            ShopAction::Back => {
+                shop.run("history.back()").unwrap();
+                shop.sees(&format!("Your sale of ₹{rupees} is still open")).unwrap();
+            }
         }
         if action == ShopAction::Scan || shop_online && payer_online {
             shop.sees(&format!("₹{rupees} from Asha")).unwrap();
             self.exchange_receipts(&step);
+        } else {
+            self.check_unpaid(&step);
+            self.unseen += rupees;
         }
         match random[2] % 2 {
             0 => payer.press("Done").unwrap(),
@@ -158,6 +234,7 @@ impl Till<'_> {
         [shop, payer].into_iter().for_each(|it| wait_for(it, ".purse"));
         self.check_screens(&step);
         self.promised += rupees;
+        self.check_figures(&step);
     }
 
     /// Checks that a late payment for an earlier sale is not mistaken for the open sale of the same
@@ -193,15 +270,18 @@ impl Till<'_> {
         if paid != asked {
             let word = if paid < asked { "less" } else { "more" };
             self.shop.sees(&format!("₹{difference} {word} than you asked for")).unwrap();
-            assert!(!shows(&self.shop, ".green"), "₹{paid} passes for ₹{asked}");
+            self.check_unpaid(&format!("₹{paid} for ₹{asked}"));
         }
         if paid > asked {
-            // The first press offers the refund, and the second signs it.
             self.shop.press(&format!("Give ₹{difference} back")).unwrap();
-            self.shop.sees("For a part").unwrap();
+            self.shop.press("Not now").unwrap();
+            self.shop.reload().unwrap();
+            self.shop.sees(&format!("You owe ₹{difference} change")).unwrap();
+            self.shop.press("Give it back").unwrap();
             self.shop.press(&format!("Give ₹{difference} back")).unwrap();
             self.shop.press("Done").unwrap();
             self.promised -= difference;
+            self.unseen_change += difference;
         } else {
             if paid < asked {
                 self.shop.press(&format!("Ask for ₹{difference}")).unwrap();
@@ -212,6 +292,7 @@ impl Till<'_> {
         }
         wait_for(&self.shop, ".purse");
         assert!(!offers(&self.shop, "no payment has reached"), "₹{asked} is still open");
+        self.check_figures(&format!("₹{paid} for ₹{asked}"));
     }
 
     /// With both phones online again, checks that every sale settles and that the shop is asked
@@ -239,52 +320,35 @@ impl Till<'_> {
         }
         self.check_screens("settled");
         assert_eq!(self.takings(), self.promised);
+        (self.unseen, self.unseen_change) = (0, 0);
+        self.check_figures("settled");
     }
 }
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn payer_and_shop_screens_agree_with_actual_payment_outcome() {
-    let seed = std::env::var("HUNDI_TILL_SEED").unwrap_or_default();
-    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
-    let roads = [0, 1].map(|_| Road::new(bank.people().unwrap()).unwrap());
-    let [shop, payer] = [0, 1].map(|at| {
-        let phone = driver.open_by(PHONE, &roads[at]).unwrap();
-        crate::set_midday_zone(&phone);
-        bank.invite(&phone, ["Ravi", "Asha"][at]).unwrap();
-        bank.join(&phone, |_| ()).unwrap();
-        wait_until_cached(&phone);
-        phone
-    });
-    super::use_payer_home(&payer);
-    let mut till = Till { bank, shop, payer, is_online: [true; 2], promised: 0, old_proof: None };
-    let set_links = |till: &mut Till<'_>, is_online: [bool; 2]| {
-        till.is_online = is_online;
-        roads.iter().zip(is_online).for_each(|(it, is)| if is { it.reopen() } else { it.close() });
-        for (phone, is_online) in [&till.shop, &till.payer].into_iter().zip(is_online) {
-            phone.sees(if is_online { "You have" } else { "No network" }).unwrap();
-        }
-    };
+    let driver = Driver::start().unwrap();
+    let mut till = Till::open(&driver);
     let mut rupees = 10;
-    let mut gives_back = blake3::hash(seed.as_bytes()).as_bytes()[0].is_multiple_of(2);
+    let mut gives_back = seeded_bytes("gives back")[0].is_multiple_of(2);
     for links in [[false, true], [true, false], [false, false], [true, true]] {
-        set_links(&mut till, links);
-        let seeded_bytes =
-            |about: &str| *blake3::hash(format!("{seed}{links:?}{about}").as_bytes()).as_bytes();
+        till.set_links(links);
         let mut actions =
             [ShopAction::Scan, ShopAction::NextCustomer, ShopAction::Cancel, ShopAction::Back];
-        actions.sort_by_key(|it| seeded_bytes(&format!("{it:?}")));
-        let (mut cancelled, large) = (None, usize::from(seeded_bytes("large")[0]) % actions.len());
+        actions.sort_by_key(|it| seeded_bytes((links, it)));
+        let (mut cancelled, large) =
+            (None, usize::from(seeded_bytes((links, "large"))[0]) % actions.len());
         for (at, action) in actions.into_iter().enumerate() {
             rupees += 1;
             // When the payer is online, one sale exceeds the offline cap per payment, and so is
             // paid from the account.
             let price = if links[1] && at == large { rupees + 600 } else { rupees };
-            till.sell(price, action, seeded_bytes(&at.to_string()));
+            till.sell(price, action, seeded_bytes((links, at)));
             cancelled =
                 cancelled.or((action == ShopAction::Cancel && links != [true; 2]).then_some(price));
         }
-        set_links(&mut till, [true; 2]);
+        till.set_links([true; 2]);
         till.settle(cancelled, gives_back);
         gives_back = !gives_back;
     }
@@ -295,32 +359,47 @@ fn payer_and_shop_screens_agree_with_actual_payment_outcome() {
     till.pay_after_sale_closed("Cancel", "For a sale that you cancelled");
     till.promised += 60;
     till.settle(Some(30), false);
+}
 
+#[test]
+#[ignore = "browser: needs chromium, page"]
+fn sale_survives_wrong_amounts_interruptions_and_recovery() {
+    let driver = Driver::start().unwrap();
+    let mut till = Till::open(&driver);
+    till.set_links([true; 2]);
     let wall = wall_link(&till.shop);
-    set_links(&mut till, [false; 2]);
+    till.set_links([false; 2]);
     let mut differences = [-9, 0, 7];
-    differences.sort_by_key(|it| *blake3::hash(format!("{seed}{it}").as_bytes()).as_bytes());
+    differences.sort_by_key(|it| seeded_bytes(it));
     for (asked, difference) in [40_u64, 60, 80].into_iter().zip(differences) {
         till.sell_by_wall_code(&wall, asked, asked.saturating_add_signed(difference));
     }
-    set_links(&mut till, [true; 2]);
+    till.refuse_and_sell();
+    till.set_links([true; 2]);
     till.settle(None, false);
+
+    let mut interruptions = interruptions::ALL;
+    interruptions.sort_by_key(|it| seeded_bytes(it));
+    interruptions.into_iter().for_each(|it| till.sell_after(it, &wall));
+    let other = till.bank.welcome(&driver, "Meena", false).unwrap();
+    till.sell_to_two_customers(&other, &wall);
 
     // The shop replaces its wallet. The old wall code still pays it, online and offline.
     ["More", "Recovery code"].into_iter().for_each(|it| till.shop.press(it).unwrap());
     let (code, origin) = make_code(&till.shop);
-    till.shop = driver.open_by(PHONE, &roads[0]).unwrap();
+    till.shop = driver.open_by(PHONE, &till.roads[0]).unwrap();
     till.shop.go(&format!("{origin}/#join={code}")).unwrap();
     till.shop.press("Join to sell").unwrap();
     till.shop.sees("you can pay only your offline limit").unwrap();
+    till.check_figures("recovered");
     pay_wall(&till.payer, &wall, 21);
     till.promised += 21;
     till.payer.press("Done").unwrap();
     until("the bank has paid the old code", || till.takings() == till.promised);
-    set_links(&mut till, [false; 2]);
+    till.set_links([false; 2]);
     till.shop.press("Get paid").unwrap();
     till.scan_wall_payment(&wall, 22);
     till.shop.sees("If they paid the code of your earlier or other phone").unwrap();
-    roads[1].reopen();
+    till.roads[1].reopen();
     until("the bank has paid it offline too", || till.takings() == till.promised);
 }

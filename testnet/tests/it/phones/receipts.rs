@@ -12,9 +12,11 @@ use serde_json::json;
 fn offline_shop_counts_payment_from_online_customer_only_once() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let roads = [0, 1].map(|_| Road::new(bank.people().unwrap()).unwrap());
+    // Too long for a receipt unless it is packed.
+    let payer = "आशा कुमारी रामेश्वर श्रीवास्तव";
     let [ravi, asha] = [0, 1].map(|at| {
         let phone = driver.open_by(PHONE, &roads[at]).unwrap();
-        bank.invite(&phone, ["Ravi's Tea", "Asha"][at]).unwrap();
+        bank.invite(&phone, ["Ravi's Tea", payer][at]).unwrap();
         bank.join(&phone, |_| ()).unwrap();
         wait_until_cached(&phone);
         phone
@@ -33,9 +35,11 @@ fn offline_shop_counts_payment_from_online_customer_only_once() {
     ravi.press("Scan their screen").unwrap();
     ravi.write("input[type=file]", picture.to_str().unwrap()).unwrap();
     ravi.sees("The bank has paid").unwrap();
+    ravi.sees(payer).unwrap();
 
     ravi.reload().unwrap();
     ravi.sees("today ₹800").unwrap();
+    ravi.sees("₹5,800").unwrap();
     request_payment(&ravi, "800", "rice", &picture);
     ravi.press("Scan their screen").unwrap();
     paste(&ravi, &receipt);
@@ -46,6 +50,7 @@ fn offline_shop_counts_payment_from_online_customer_only_once() {
     let is_listed = "return import('/page/wallet.js').then((it) => it.refresh('payments')).then(() => true, () => false)";
     let is_reported = || Ok(ravi.run(is_listed)? == true);
     ravi.until(is_reported, "the bank's report").unwrap();
+    ["You have", "₹5,800"].into_iter().for_each(|it| ravi.sees(it).unwrap());
     ravi.sees("today ₹800").unwrap();
 
     // Payment links from older wallets are not marked as reusable. A saved payee's link must still
@@ -71,12 +76,6 @@ fn offline_shop_counts_payment_from_online_customer_only_once() {
     let newer = wall(365);
     let saved = "return JSON.parse(localStorage.people).people[0].link";
     asha.until(|| Ok(asha.run(saved)? == newer), "the newer code").unwrap();
-
-    // An open sale stays open when the clock offset changes after it began.
-    let script = "const request = { expires: Date.now() / 1000 + 3600 };
-        localStorage.sale = JSON.stringify({ request, ahead: -86400 });
-        return import('/page/sale.js').then((it) => it.openSale() !== null)";
-    assert_eq!(ravi.run(script).unwrap(), true);
 
     // Each case: the stored clock offset and the apparent time between two runs, in minutes, and
     // whether that means the clock was changed.

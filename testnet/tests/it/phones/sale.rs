@@ -103,9 +103,9 @@ fn offline_sale_takes_four_taps_and_two_scans() {
 fn only_money_that_was_asked_for_matches_sale() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let phone = bank.arrive(&driver, "Ravi", false).unwrap();
-    let [this, other, wall] = ["707274aa", "707274bb", "77616c6c"];
-    let sale =
-        json!({ "request": { "request": this, "amount_minor": 300 }, "arrivals": ["during"] });
+    let [this, other, expired, wall] = ["707274aa", "707274bb", "707274cc", "77616c6c"];
+    let request = json!({ "request": this, "amount_minor": 300 });
+    let sale = json!({ "request": request, "replaced": [expired], "arrivals": ["during"] });
     let any_sum = json!({ "request": { "request": this } });
     let [scanned, known, old, foreign] = ["isScanned", "isKnown", "isOld", "isForeign"]
         .map(|fact| json!({ "isScanned": true, fact: true }));
@@ -113,6 +113,7 @@ fn only_money_that_was_asked_for_matches_sale() {
         ("a", "payment", this, 300, &sale, &json!({}), "paid"),
         ("a", "payment", this, 300, &sale, &known, "paid"),
         ("a", "payment", this, 30, &sale, &json!({}), "too-little"),
+        ("a", "payment", expired, 300, &sale, &json!({}), "paid"),
         ("a", "payment", other, 300, &sale, &scanned, "other-sale"),
         ("a", "payment", wall, 300, &sale, &scanned, "paid"),
         ("a", "payment", wall, 300, &sale, &json!({}), "unconfirmed"),
@@ -154,6 +155,27 @@ fn half_paid_sale_and_unused_voucher_show_what_is_pending() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
+fn today_has_the_sales_made_and_the_refunds_given_today() {
+    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let phone = bank.arrive(&driver, "Ravi", false).unwrap();
+    let script = "return import('/page/payment.js').then(({ dayOf, ofDay, takings }) => {
+        const [time, before] = [1_800_000_000, 1_800_000_000 - 20 * 86400];
+        const sale = { direction: 'in', kind: 'payment', state: 'settled', time, returned_minor: 0 };
+        const refund = { ...sale, direction: 'out', kind: 'refund' };
+        const list = [
+            { ...sale, amount_minor: 700 },
+            { ...sale, amount_minor: 50, signed_at: before },
+            { ...sale, amount_minor: 300, time: before, returned_minor: 100 },
+            { ...refund, amount_minor: 100 },
+            { ...refund, amount_minor: 9, state: 'rejected' },
+        ];
+        return [time, before].map((it) => takings(ofDay(list, dayOf(it))).total);
+    })";
+    assert_eq!(phone.run(script).unwrap(), json!([600, 350]));
+}
+
+#[test]
 #[ignore = "browser: needs chromium, page, axe"]
 fn wall_payment_that_arrives_during_sale_waits_for_shop() {
     let (axe, bank, driver) =
@@ -164,7 +186,7 @@ fn wall_payment_that_arrives_during_sale_waits_for_shop() {
     pay_wall(&payer, &wall, 30);
     shop.sees("₹270 less than you asked for").unwrap();
     assert!(!shows(&shop, ".green, .arrived:not(.doubted)"));
-    shop.press("Look").unwrap();
+    shop.press("Yes").unwrap();
     axe.assert_accessible(&shop, "too little");
     shop.press("Ask for ₹270").unwrap();
     shop.sees("₹30 of ₹300 is paid").unwrap();
