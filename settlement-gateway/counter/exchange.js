@@ -10,7 +10,7 @@ import { Choice, Deal, Do, given, nameOf, Problem, Screen, SumField, sumOf } fro
 import { clock, money, say, told } from "/counter/words.js";
 
 /**
- * @import { Terms, usePolling } from "/counter/external.js"
+ * @import { Terms } from "/counter/external.js"
  * @typedef {{ account: string, name: string, currency: string, balance_minor: number }} Account
  * @typedef {Terms & { id: string, expires_at: number, markup_basis_points: number }} Quote
  * @typedef {ReturnType<typeof useDeed>} Submission
