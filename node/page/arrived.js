@@ -150,7 +150,7 @@ export function Received({ arrived, list, name, cover, go, children }) {
   const others = arrivalsOf(arrived.sale, list).filter((it) => !counted.includes(it));
   const also = others.map((it) => `${sumOf(it)} ${who(it)}`).join(", ");
   return html`<header key=${idOf(arrived)} class="got ${sure && !caution ? "green" : ""}"><div class="bar"><h1>${name}</h1>${children}</div>
-    <div class="came" role="status">${sure ? html`<${Seal} kind="live ${payment.state === "settled" ? "solid" : ""}"><${Icon} name=${iconOf(payment)} /></${Seal}>` : html`<${Yet}>${say(ended ? "nothing" : "under-review")}</${Yet}>`}
+    <div class="came" role="status">${sure ? html`<${Seal} kind="live ${payment.state === "settled" ? "solid" : ""}"><${Icon} name=${caution ? "warning" : iconOf(payment)} /></${Seal}>` : html`<${Yet}>${say(ended ? "nothing" : "under-review")}</${Yet}>`}
       <p class="stacked"><${Sum} text=${sumOf(payment)} kind=${ended ? "gone" : ""} /> <b class=${who(payment).length > 32 ? "small" : "name"}>${who(payment)}</b></p></div>
     ${sure && html`<${InAll} payment=${arrived} sale=${arrived.sale} />`}${arrived.isForStopped && html`<p class="lead">${say("for-stopped-phone")}</p>`}
     ${caution && html`<${Yet}>! ${caution}</${Yet}>`}

@@ -116,7 +116,7 @@ fn long_history_lists_every_payment() {
     shop.write("input[type=search]", "2000").unwrap();
     shop.until(|| Ok(rows()? == 1), "the oldest").unwrap();
 
-    // A refund made through the customer portal's API reduces the amount received.
+    // A refund made through the customer portal's API counts on its own day.
     let give_back = format!(
         "return import('/page/device.js').then(async ({{ ask }}) => {{
             const {{ token }} = await ask('/v1/logins/device', {{}});
@@ -129,8 +129,8 @@ fn long_history_lists_every_payment() {
     shop.run("location.reload()").unwrap();
     shop.sees("You have ₹8,600").unwrap();
     shop.press("All payments").unwrap();
+    shop.sees("₹4,100 received · ₹500 given back").unwrap();
     shop.write("input[type=search]", "2000").unwrap();
-    shop.sees("₹1,500 received").unwrap();
     shop.press("₹2,000").unwrap();
     shop.sees("Returned: ₹500").unwrap();
 }
