@@ -153,6 +153,7 @@ pub(super) fn failure(problem: Problem) -> Failure {
 }
 
 #[cfg(test)]
+#[allow(clippy::unwrap_used)]
 mod tests {
     use hundi_service::enrolment::parse_invitation;
 
