@@ -34,7 +34,8 @@ function Purse({ own, balance, account, list, isAway, isNear, go }) {
   const day = expiry && lastDay(expiry);
   const few = day && isAway && balance.payments_left <= FEW_PAYMENTS ? ` · ${say("few-payments", { count: balance.payments_left })}` : "";
   const offline = day ? say("of-it", { sum: money(now, currency), day }) + few : say("none-offline");
-  const [due, owed] = [coming(balance, list), balance.owed_minor > 0 && say("you-owe", { sum: money(balance.owed_minor, currency) })];
+  const debt = money(balance.owed_minor, currency);
+  const [due, owed] = [coming(balance, list), balance.owed_minor > 0 && say("you-owe", { sum: balance.owed_is_upper_bound ? say("up-to", { sum: debt }) : debt })];
   const rest = [due && say("coming", { sum: due }), ...setAside(balance), owed].filter(Boolean).map((it) => line(it, "coming"));
   const news = newsAt > 0 && newsAt < dayOf(bankNow(own)) && line(say("last-news", { day: shortDay(newsAt) }), "small");
   const figure = (word, minor, ...below) => open(line(say(word)), html`<${Sum} minor=${minor} currency=${currency} />`, ...below);

@@ -34,6 +34,9 @@ pub struct WalletBalance {
     pub set_aside: Vec<SetAside>,
     /// What debts, late offline payments and pending refunds will take from the account.
     pub owed_minor: u64,
+    /// Whether `owed_minor` has late payments in full, of which the account may have paid a part.
+    #[serde(default)]
+    pub owed_is_upper_bound: bool,
     /// The late payments in `owed_minor` that the bank has yet to hear of.
     pub unreported_minor: u64,
     /// The offline limit, which is a part of `can_pay_minor`.

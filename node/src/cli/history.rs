@@ -12,9 +12,6 @@ use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::{duration, money};
 
-/// The longest name that is shown, in characters, so that a line fits in a terminal.
-const NAME_MAX: usize = 30;
-
 /// Has the daemon fetch the account, if it is connected to its bank. Returns whether it did.
 pub(super) fn refresh(client: &Client) -> bool {
     let phone = client.get::<Option<Phone>>("/v1/phone").ok().flatten();
@@ -36,7 +33,7 @@ pub(super) fn history(client: &Client, is_own_json: bool) -> Result<Report, Fail
         let currency = money::parse_currency(&row.currency).map_err(Failure::usage)?;
         let direction = if row.direction == "in" { "from" } else { "to" };
         let party = match (&row.name, &row.counterparty) {
-            (Some(name), _) => Some(sanitise(name, NAME_MAX)),
+            (Some(name), _) => Some(sanitise(name, TEXT_MAX)),
             (None, Some(party)) => Some(format!("{party:.20}…")),
             (None, None) => covered.whole.as_ref().map(|_| "the bank".to_owned()),
         };

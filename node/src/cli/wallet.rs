@@ -1,5 +1,6 @@
 //! Wallet commands: `request`, `pay`, `refund`, `close` and `balance`.
 
+use super::account::{TEXT_MAX, sanitise};
 use super::history;
 use super::limit::describe_expiry;
 use hundi_api::Done;
@@ -119,6 +120,7 @@ pub(super) fn pay(
     let state = row.state.as_str();
     let sum = money::show(row.amount_minor, currency);
     let mut shown = format!("{sum}  {state}\n{}\n", row.id);
+    shown.extend(row.name.as_ref().map(|it| format!("to {}\n", sanitise(it, TEXT_MAX))));
     if is_resumed {
         shown.push_str("This is your earlier payment of this request: you pay only once.\n");
         shown.extend(again.map(|it| format!("{it}.\n")));
@@ -198,13 +200,13 @@ pub(super) fn refund(
     amount: Option<&str>,
     again: bool,
 ) -> Result<Report, Failure> {
-    let read = || client.get::<WalletPayment>(&format!("/v1/wallet/payments/{payment}"));
-    let is_online = !read().is_ok_and(|it| it.source == Source::Device);
+    let listed = client.get::<WalletPayment>(&format!("/v1/wallet/payments/{payment}"));
+    let is_online = !listed.is_ok_and(|it| it.source == Source::Device);
     if is_online {
         // Only the bank knows how much of it was refunded.
         history::refresh(client);
     }
-    let original = read()?.row.payment;
+    let original: Payment = client.get(&format!("/v1/payments/{payment}"))?;
     let currency = money::parse_currency(&original.currency).map_err(Failure::usage)?;
     let minor = amount.map(|amount| parse(amount, currency)).transpose()?;
     let before = original.returned_minor;
@@ -297,7 +299,8 @@ pub(super) fn balance(client: &Client) -> Result<Report, Failure> {
         let left = until.map(|it| format!("  for up to {}", in_words(it.saturating_sub(now))));
         shown += &row(name, *amount_minor, &left.unwrap_or_default());
     }
-    shown.extend((wallet.owed_minor > 0).then(|| row("you owe", wallet.owed_minor, "")));
+    let owed = if wallet.owed_is_upper_bound { "you owe, at most" } else { "you owe" };
+    shown.extend((wallet.owed_minor > 0).then(|| row(owed, wallet.owed_minor, "")));
     shown += "\nWithout a network:\n";
     shown += &row("can pay now", balance.can_pay_in_parts_minor.max(balance.can_pay_now_minor), "");
     shown += &row("left of your limit", balance.left_minor, "");
@@ -307,8 +310,9 @@ pub(super) fn balance(client: &Client) -> Result<Report, Failure> {
     let news = news.map(|age| format!("Your bank's last news is from {age} ago.\n"));
     let shown = shown + &describe_expiry(client, &balance) + &news.unwrap_or_default();
     let (mut fields, figures) = (json!(balance), json!(wallet));
+    let bounds = ["coming_is_upper_bound", "owed_is_upper_bound"];
     for name in
-        ["can_pay_minor", "coming_minor", "coming_is_upper_bound", "set_aside", "owed_minor"]
+        ["can_pay_minor", "coming_minor", "set_aside", "owed_minor"].into_iter().chain(bounds)
     {
         fields[name] = figures[name].clone();
     }

@@ -45,11 +45,14 @@ pub(super) fn balance(device: &DeviceView<'_>, stored: &Value) -> Result<WalletB
     balance.coming_is_upper_bound = news.is_some() && received.debts > 0;
     balance.set_aside = serde_json::from_value(stored["set_aside"].clone()).unwrap_or_default();
     balance.set_aside.retain(|it| it.until.zip(news).is_none_or(|(until, [.., at])| at < until));
-    balance.owed_minor = sum([minor("late_owed"), sent.owed()]);
+    // A notice does not state debts, but the device has the outcomes of its own payments.
+    let debts = news.map_or(minor("late_owed"), |_| sum([minor("other_owed"), sent.debts]));
+    balance.owed_minor = sum([debts, sent.owed()]);
+    balance.owed_is_upper_bound = news.is_some() && sent.debts > 0;
     balance.unreported_minor = sent.late;
     balance.online = stored["balance"].as_u64().map(|it| {
         let unspent = offline.left_minor.saturating_add(sent.recalled);
-        funds(it, unspent.min(minor("reserved")), balance.owed_minor)
+        funds(it, unspent.min(minor("reserved")), sum([minor("late_owed"), sent.owed()]))
     });
     balance.offline = offline;
     Ok(balance)
@@ -84,6 +87,7 @@ pub(super) fn snapshot(device: &DeviceView<'_>, account: &Value) -> Result<Value
     Ok(json!({
         "balance": online,
         "late_owed": late_owed,
+        "other_owed": late_owed.saturating_sub(minor(account, "late_owed_minor")),
         "late_due": account["late_due_minor"],
         "reserved": reserved,
         // Refused payments, expired grants, and new grants that the device has yet to receive.
@@ -121,8 +125,8 @@ fn newer_news(engine: &Engine, stored: &Value) -> Option<[u64; 3]> {
     is_newer.then(|| [news.funds.minor(), news.undecided_from.into(), at])
 }
 
-/// The device's own entries that have not failed. The totals are of those that the bank has yet to
-/// decide.
+/// The device's own entries that have not failed. Except for `debts`, the totals are of those that
+/// the bank has yet to decide.
 #[derive(Default)]
 struct Sent {
     /// The sequence number and amount of each payment and refund.
@@ -136,6 +140,8 @@ struct Sent {
     /// Refunds from the account.
     refunds: u64,
     recalled: u64,
+    /// The whole amounts of the payments that the bank has found to be debts.
+    debts: u64,
 }
 
 impl Sent {
@@ -149,7 +155,11 @@ impl Sent {
             }
             sent.payments.extend((!entry.is_recall).then_some((sequence, minor)));
             let total = match entry.state {
-                PaymentState::Settled | PaymentState::Contested => continue,
+                PaymentState::Settled => continue,
+                PaymentState::Contested => {
+                    sent.debts = sent.debts.saturating_add(minor);
+                    continue;
+                }
                 _ if entry.is_recall => &mut sent.recalled,
                 _ if entry.is_unpromised => &mut sent.refunds,
                 _ if entry.claim_until < device.now => &mut sent.late,

@@ -457,5 +457,11 @@ pub(super) async fn refund(host: Host, body: NewRefund) -> Result<PaymentResult,
         it.held_until = is_external.then(|| u64::from(device.now) + submissions::HOLD_S);
         Ok(it)
     });
-    submit(&host, submission.await?, Some(&key)).await
+    submit(&host, submission.await?, Some(&key)).await.map_err(|mut error| {
+        // The bank advises a recall, which the device has already tried.
+        if error.code.as_deref() == Some("funds") {
+            "you do not have that much: refund less, or add money".clone_into(&mut error.detail);
+        }
+        error
+    })
 }

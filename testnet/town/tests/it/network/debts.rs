@@ -31,6 +31,8 @@ fn courier_reports_a_debt_and_then_its_payment() {
     user.run("courier meena");
     assert_eq!(wait_until(contested_row, Option::is_some).unwrap().1.unwrap(), "300.00 INR");
     assert_eq!(user.column("balance_minor"), json!([0, 510_000, 500_000]));
+    let owed = || Ok(client(asha).get::<Value>("/v1/wallet/balance")?["owed_minor"].take());
+    assert_eq!(wait_until(owed, |it| *it == 30_000).unwrap().1, 30_000);
 
     let deposit = json!({ "amount_minor": 25_000 });
     bank.post::<Value>(&format!("/v1/accounts/{account}/fund"), &deposit).unwrap();
