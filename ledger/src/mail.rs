@@ -8,7 +8,7 @@
 
 pub mod contents;
 
-pub use contents::{Answer, Dispatch, News, Notice, Request};
+pub use contents::{AdvanceStatement, Answer, Consent, Dispatch, News, Notice, Request};
 
 use crate::codec::{self, DecodeError, List};
 use crate::id::{AuthorId, BankNumber, NetworkId, SealingKey};

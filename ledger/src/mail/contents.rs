@@ -47,6 +47,18 @@ pub enum Request {
     },
     /// Freeze another device of the account.
     Lost(AuthorId),
+    /// Record the owner's consent to an advance. Only a wallet that limits its spending by
+    /// [`AdvanceStatement`]s sends it.
+    Advance(Consent),
+}
+
+/// An owner's decision on an advance.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub struct Consent {
+    /// Counts the device's decisions from 1. The highest stands.
+    pub number: u32,
+    /// The most that the owner agrees to borrow. Zero withdraws the consent.
+    pub up_to: Amount,
 }
 
 impl Request {
@@ -94,6 +106,39 @@ pub struct Notice {
     pub answers: Vec<(Hash, Answer)>,
     /// Only on page 0, and not for a frozen device or a delegate's key.
     pub news: Option<News>,
+    /// With the news, if the bank offers the device an advance or is owed one.
+    pub advance: Option<AdvanceStatement>,
+    /// With the news: whether the bank has marked the account as a village agent.
+    pub is_agent: bool,
+}
+
+/// The first bytes of an entry's ID.
+pub type ShortId = [u8; 8];
+
+/// Returns the start of an entry's ID.
+pub fn short_id(id: &Hash) -> ShortId {
+    core::array::from_fn(|at| id.0[at])
+}
+
+/// A device's advance, and how much of the money in its grants is its owner's.
+///
+/// The device may spend `own`, plus its guaranteed sales that are not named, less its payments from
+/// `undecided_from` on.
+#[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub struct AdvanceStatement {
+    /// The most that the bank lends.
+    pub offered: Amount,
+    /// The owner's last decision that the bank has.
+    pub consent: Consent,
+    /// The owner's money that the device may spend, in minor units. Negative if her payments have
+    /// reached the bank before her sales.
+    pub own: i64,
+    /// The sequence number of the device's first entry that `own` does not reflect.
+    pub undecided_from: u32,
+    /// The time after which `named` is complete, in Unix seconds.
+    pub named_after: u32,
+    /// The sales that `own` includes.
+    pub named: Vec<ShortId>,
 }
 
 /// The state of a device's account.

@@ -180,6 +180,9 @@ pub struct Device {
     pub frozen: bool,
     /// Amount reserved for the device's offline limit, in minor units.
     pub reserved_minor: u64,
+    /// What the bank has lent for that limit under an advance, and not got back.
+    #[serde(default)]
+    pub advance_minor: u64,
     /// For a device that can no longer pay, the latest time by which its reserve returns to the
     /// account, in Unix seconds.
     pub back_by: Option<u64>,

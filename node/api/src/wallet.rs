@@ -19,6 +19,9 @@ pub struct Balance {
     pub granted_minor: u64,
     /// Unspent part of the total limit.
     pub left_minor: u64,
+    /// What the grants hold beyond `left_minor`: the part of an advance that no sale backs yet.
+    #[serde(default)]
+    pub withheld_minor: u64,
     /// Largest single payment currently possible.
     pub can_pay_now_minor: u64,
     /// Largest payment currently possible if the payee accepts multi-part payments.

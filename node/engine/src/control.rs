@@ -9,6 +9,7 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::cover::ClaimError;
 use hundi_ledger::id::{AuthorId, BankNumber, Hash, Signature};
 use hundi_ledger::mail::Request;
+use hundi_ledger::money::Amount;
 use hundi_ledger::replica::Key;
 
 /// An instruction for [`crate::Engine::control`]. Instructions are not persisted unless stated, so
@@ -161,6 +162,11 @@ pub enum Control {
         link: Option<LinkId>,
         /// The notice, encoded.
         bytes: Vec<u8>,
+    },
+    /// Persists the owner's consent to the advance that the bank offers, and mails it.
+    Advance {
+        /// The most that she agrees to borrow. Zero withdraws her consent.
+        up_to: Amount,
     },
 }
 

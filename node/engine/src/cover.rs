@@ -51,6 +51,24 @@ pub struct CoverView {
     pub is_guaranteed_only: bool,
 }
 
+/// A device's advance, from [`Engine::advance`]. With one, the device can spend its guaranteed sales
+/// before they settle.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct AdvanceView {
+    /// The most that the bank offers to lend.
+    pub offered: Amount,
+    /// The most that the owner has agreed to with [`crate::Control::Advance`].
+    pub agreed: Amount,
+    /// Whether the bank has yet to confirm that decision.
+    pub is_pending: bool,
+    /// Whether the device's grants may hold credit, so that it limits its own spending.
+    pub is_binding: bool,
+    /// What the owner had spent beyond her own money at the bank's last news.
+    pub short: Amount,
+    /// Whether the bank has marked the account as a village agent.
+    pub is_agent: bool,
+}
+
 /// A request to the bank that renews the cover and claims, from [`Engine::cover_exchange`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CoverExchange {
@@ -66,6 +84,11 @@ impl Engine {
     /// Returns the device's cover at `now` (Unix seconds).
     pub fn cover(&self, now: u32) -> CoverView {
         self.wallet().map(|wallet| wallet.cover_view(self.replica(), now)).unwrap_or_default()
+    }
+
+    /// Returns the device's advance.
+    pub fn advance(&self) -> AdvanceView {
+        self.wallet().map(|wallet| wallet.advance_view()).unwrap_or_default()
     }
 
     /// Returns the guarantee that an incoming entry got when this device accepted it, if any.

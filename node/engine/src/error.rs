@@ -200,6 +200,12 @@ pub enum RefundError {
         /// The total refunded so far.
         returned: Amount,
     },
+    /// The owner has an advance, and the refund exceeds her own money and guaranteed sales.
+    #[error("you can refund at most {left} minor units until your bank has paid more of your sales")]
+    Funds {
+        /// What she can spend.
+        left: Amount,
+    },
     /// The payment already has the maximum number of partial refunds.
     #[error(
         "a payment can be refunded in at most {REFUNDS_PER_PAYMENT_MAX} parts: for the rest, ask \

@@ -11,6 +11,7 @@
 //! engine to execute.
 
 mod acceptance;
+mod advance;
 mod archive;
 mod box_messages;
 mod clone_detection;
@@ -159,6 +160,7 @@ pub(crate) struct Wallet {
     /// The banks whose customers' payments are declined.
     suspended: SortedSet<BankNumber>,
     coverage: cover::Coverage,
+    advance: advance::Stored,
     correspondence: mail::Correspondence,
     names: Names,
     shared: SharedSecrets,
@@ -197,6 +199,7 @@ impl Wallet {
             recent_checkpoints: VecDeque::new(),
             suspended: SortedSet::new(),
             coverage: cover::Coverage::default(),
+            advance: advance::Stored::default(),
             correspondence: mail::Correspondence::default(),
             names: Names::default(),
             shared: SharedSecrets::new(SHARED_SECRETS_MAX),

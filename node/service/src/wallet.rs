@@ -95,6 +95,7 @@ pub fn balance(engine: &Engine, shelf: &dyn Shelf, now: u32) -> Result<Balance, 
         serial: balance.grant.map(|grant| grant.serial.0),
         granted_minor: sum(|grant| grant.limit),
         left_minor: sum(|grant| grant.left),
+        withheld_minor: balance.withheld.minor(),
         can_pay_now_minor: grants.iter().map(|grant| grant.cap.minor()).max().unwrap_or(0),
         can_pay_in_parts_minor: balance.in_parts.minor(),
         payments_left: grants.iter().map(|grant| grant.payments_left).max().unwrap_or(0),
@@ -418,6 +419,7 @@ pub fn refund(body: Refund) -> Result<Order<Signed>, Refusal> {
             let original = engine.payment(&payment, shelf);
             let (said, code) = match error {
                 RefundError::Already { .. } => (error.to_string(), Some("refunded")),
+                RefundError::Funds { .. } => (error.to_string(), Some("funds")),
                 RefundError::Sum { .. } => (error.to_string(), Some("amount")),
                 RefundError::Unknown if original.is_some() => {
                     (NOT_REFUNDABLE.to_owned(), Some("not-refundable"))

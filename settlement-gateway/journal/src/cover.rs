@@ -2,7 +2,7 @@
 //! ceiling, and takes over their [debts](crate::payout).
 //!
 //! The bank's worst case is the unused part of every ceiling, plus the payouts at risk, plus the
-//! grants' guarantees. It never signs a cover that the guarantee pool does not back.
+//! grants' guarantees and the [advances](crate::advance). It never signs a cover that the guarantee pool does not back.
 
 use crate::bank::Bank;
 use crate::books::account::{Account, CustomerId};
@@ -11,6 +11,7 @@ use crate::input::Keys;
 use crate::output::Outputs;
 use crate::payout::Resolution;
 use crate::refusal::HandleError;
+use crate::state::State;
 use crate::state::covers::CoverSigned;
 use crate::state::event::{Change, Event};
 use alloc::collections::BTreeMap;
@@ -72,6 +73,17 @@ pub enum Action {
         /// Whether staff chose them. The bank's default never replaces such amounts by itself.
         is_custom: bool,
     },
+    /// Offers a covered device an [advance](crate::advance). Zero withdraws it.
+    OfferAdvance {
+        /// The shop's device.
+        device: PublicKey,
+        /// The most that the bank lends. It cannot exceed the cover's ceiling.
+        amount: Amount,
+        /// Whether staff chose it. The bank's default never replaces such an amount.
+        is_custom: bool,
+    },
+    /// Withdraws a device's advance, and pays its [spent part](Bank::advance_spent) from the pool.
+    WriteOffAdvance(PublicKey),
     /// Carries out the staff's decision on an open debt or payout.
     Resolve(Hash, Resolution),
     /// Records that a double-spending device was stolen or copied by somebody else. Its owner
@@ -97,6 +109,12 @@ pub enum ActionError {
     /// The device is frozen, or is a delegate's.
     #[error("a frozen device or a delegate's key cannot have cover")]
     Ineligible,
+    /// The advance exceeds the ceiling of the device's cover, or it has none.
+    #[error("an advance needs a cover whose ceiling is at least as high")]
+    AboveCeiling,
+    /// The device's reserves hold all that the bank has lent for it.
+    #[error("this device has spent nothing of an advance")]
+    NothingSpent,
     /// The payment has no open debt or payout.
     #[error("nothing is owed for payment {0}")]
     NotOwed(Hash),
@@ -115,10 +133,10 @@ pub struct DueCover {
 }
 
 impl Event {
-    /// Returns the device whose cover terms the event sets.
+    /// Returns the device whose cover or advance terms the event sets.
     pub fn covered_device(&self) -> Option<PublicKey> {
         let Change::Noted { fact } = &self.change else { return None };
-        fact.read(COVER).map(|it: CoverSigned| it.device)
+        fact.read(COVER).map(|it: CoverSigned| it.device).or_else(|| self.advance_terms_of())
     }
 }
 
@@ -142,6 +160,10 @@ impl Bank {
             Action::SetCover { device, terms, is_custom } => {
                 work.set_cover(device, terms, is_custom)
             }
+            Action::OfferAdvance { device, amount, is_custom } => {
+                work.offer_advance(device, amount, is_custom)
+            }
+            Action::WriteOffAdvance(device) => work.write_off_advance(device),
             Action::Resolve(entry, resolution) => work.resolve(entry, resolution),
             Action::FindRobbed(key) => work.find_robbed(key),
             Action::ApproveLimits(key) => work.approve_limits(key),
@@ -224,11 +246,12 @@ impl Bank {
         Some(cover)
     }
 
-    /// The most that cover and guarantees can still cost the bank, whatever the copies and
+    /// The most that cover, advances and guarantees can still cost the bank, whatever the copies and
     /// collusion, in minor units.
     pub fn worst_case(&self, currency: Currency) -> i128 {
         let guarantees = self.guaranteed.iter().map(|customer| self.exposure(customer, currency));
-        guarantees.sum::<i128>() + self.state.covers.exposure(currency)
+        let State { covers, advances, .. } = &self.state;
+        guarantees.sum::<i128>() + covers.exposure(currency) + advances.exposure(currency)
     }
 
     /// The guarantee pool's balance minus the worst case, in minor units.

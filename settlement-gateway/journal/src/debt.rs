@@ -22,7 +22,7 @@ use crate::record::derive_id;
 use crate::state::event::{Change, Event};
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::codec;
-use hundi_ledger::id::{AuthorId, Hash, NetworkId};
+use hundi_ledger::id::{AuthorId, Hash, NetworkId, PublicKey};
 use hundi_ledger::money::{Amount, Currency};
 
 /// The default time after a claim deadline during which payments settle without staff: 90 days.
@@ -72,6 +72,8 @@ pub enum Cause {
     CashCorrection([u8; 16]),
     /// The external payment with this id was reversed or charged back.
     Chargeback([u8; 16]),
+    /// The bank has lent money for this device's grants, under its [advance](crate::advance).
+    Advance(PublicKey),
 }
 
 /// Why a debt's creditor gets nothing until staff have decided it.
@@ -123,17 +125,18 @@ impl Debt {
     }
 
     /// Whether the debtor is taken to owe it. What a thief may have signed, or the bank has rejected,
-    /// counts only once staff have charged it.
+    /// counts only once staff have charged it. An advance is matched by reserves and guaranteed sales.
     pub fn is_liability(&self) -> bool {
         !matches!(self.held, Some(HoldReason::Blocked | HoldReason::Stolen | HoldReason::Rejected))
+            && !matches!(self.cause, Cause::Advance(_))
     }
 }
 
 impl Cause {
-    /// The order of collection: a lost credit first, then customers, then the bank.
+    /// The order of collection: a loan that stands for money first, then customers, then the bank.
     pub(crate) fn rank(self) -> u8 {
         match self {
-            Self::Rebuild(..) => 0,
+            Self::Rebuild(..) | Self::Advance(_) => 0,
             Self::UnpaidSale(_) | Self::RefusedSale(_) => 1,
             Self::Payout(_)
             | Self::Guarantee(..)
@@ -165,6 +168,7 @@ impl Cause {
             Self::Guarantee(..) => "guarantee",
             Self::CashCorrection(_) => "cash_correction",
             Self::Chargeback(_) => "external_payment",
+            Self::Advance(_) => "advance",
         }
     }
 }

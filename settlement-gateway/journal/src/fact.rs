@@ -59,6 +59,12 @@ pub(crate) const CLEARED_REFUSAL: u16 = 0xff0d;
 pub(crate) const REFUSAL_DECISION: u16 = 0xff0e;
 /// The `kind` of a [`LostSale`](crate::state::lost_sales::LostSale).
 pub(crate) const LOST_SALE: u16 = 0xff0f;
+/// The `kind` of an advance's [terms](crate::state::advances::Terms).
+pub(crate) const ADVANCE_TERMS: u16 = 0xff10;
+/// The `kind` of the key of a device whose spent advance the event pays from the pool.
+pub(crate) const ADVANCE_WRITE_OFF: u16 = 0xff11;
+/// The `kind` of an advance's [loan](crate::state::advances::Loan), which the event lends or repays.
+pub(crate) const ADVANCE_LOAN: u16 = 0xff12;
 
 impl Fact {
     /// Whether the rules recorded this fact themselves. It is then neither exported nor projected.
@@ -72,6 +78,7 @@ impl Fact {
                 | GRANTS_ARCHIVED
                 | REPUBLISHED
                 | RETURN_PROGRESS
+                | ADVANCE_LOAN
         )
     }
 
@@ -80,7 +87,7 @@ impl Fact {
         self.is_derived()
             || matches!(
                 self.kind,
-                COVER | PAYOUT | FINDING | REIMBURSEMENT | RECEIVABLE..=LOST_SALE
+                COVER | PAYOUT | FINDING | REIMBURSEMENT | RECEIVABLE..=ADVANCE_WRITE_OFF
             )
     }
 

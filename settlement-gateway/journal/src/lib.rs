@@ -20,6 +20,7 @@
 
 extern crate alloc;
 
+pub mod advance;
 pub mod audit;
 pub mod bank;
 pub mod books;

@@ -12,11 +12,10 @@ use alloc::vec::Vec;
 use hundi_ledger::cover::CoverClaim;
 use hundi_ledger::id::{AuthorId, NetworkId, PublicKey, SealingKey};
 use hundi_ledger::mail::{self, Answer, Dispatch, Envelope, Header, News, Notice, Request};
-use hundi_ledger::money::Amount;
 use hundi_ledger::record::item::Item;
 
 impl Bank {
-    /// Decides the claims and resubmitted payments of a dispatch that `device` has signed. All other
+    /// Decides the claims, resubmitted payments and consents of a dispatch that `device` has signed. All other
     /// requests are answered [`Answer::Later`], and so are the claims of a frozen device.
     ///
     /// # Errors
@@ -41,6 +40,10 @@ impl Bank {
                     work.claim(device, &CoverClaim::new(entry.clone(), receipt.clone())).into()
                 }
                 Request::Resubmit { entry, receipt } => work.resubmit(entry, receipt),
+                Request::Advance(consent) => {
+                    let is_done = may_claim && work.consent_to_advance(device, *consent);
+                    if is_done { Answer::Done } else { Answer::Refused }
+                }
                 _ => Answer::Later,
             }));
             Ok::<_, HandleError>(())
@@ -49,14 +52,13 @@ impl Bank {
         Ok((outputs, answers))
     }
 
-    /// Returns what the journal knows of a device's news: its funds before debts.
+    /// Returns what the journal knows of a device's news: its funds, less its advance and before
+    /// other debts.
     pub fn draft_news(&self, device: &PublicKey) -> Option<News> {
         let author = self.authors().get(device)?;
-        let held = |account| self.books().held(account, author.currency);
-        let id = self.state.author_id(*device);
-        let mut reserves = author.grants.keys().map(|serial| held(Account::Reserve(id, *serial)));
-        let funds =
-            reserves.try_fold(held(Account::Customer(author.customer)), Amount::add).ok()?;
+        let held = self.books().held(Account::Customer(author.customer), author.currency);
+        let funds = held.add(self.reserves_of(device)).ok()?;
+        let funds = funds.sub(self.lent_to(device)).unwrap_or_default();
         Some(News { funds, undecided_from: author.undecided_from(), ..News::default() })
     }
 }

@@ -340,6 +340,9 @@ impl Rebuild<'_, '_> {
         self.recollect_debts();
         self.reclaim_presumed(presumed_before);
         for ((customer, currency), left) in mem::take(&mut self.advanced) {
+            let lent = self.work.lend_again((customer, currency), left);
+            self.transfer(currency, Account::Customer(customer), Account::Nostro, lent);
+            let Some(left) = left.sub(lent).ok().filter(|it| !it.is_zero()) else { continue };
             // The advance is repaid from a loan, so the operations file shows no net deposit.
             let loan = [Account::CustomerLoan(customer), Account::Customer(customer)];
             if self.work.post_loan(currency, loan, left) {

@@ -3,6 +3,7 @@
 //! Rules are never mutually recursive. A rule that unblocks another queues the change, and `again`
 //! retries the pending work.
 
+mod advance;
 mod again;
 pub mod archive;
 mod bulletin;

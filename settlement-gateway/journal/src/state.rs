@@ -1,5 +1,6 @@
 //! The bank's in-memory state: plain data that changes only through [`crate::state::apply`].
 
+pub(crate) mod advances;
 pub mod apply;
 pub(crate) mod archived;
 pub mod clearings;
@@ -394,6 +395,8 @@ pub(crate) struct State {
     pub(crate) liability: liability::Liability,
     #[borsh(skip)]
     pub(crate) lost_sales: lost_sales::LostSales,
+    #[borsh(skip)]
+    pub(crate) advances: advances::Advances,
     /// Checkpoints recovered after a restore. Must be the last field: it is omitted when empty.
     pub(crate) recovered: RecoveredCheckpoints,
 }
@@ -432,6 +435,7 @@ impl State {
             covers: covers::Covers::default(),
             liability: liability::Liability::default(),
             lost_sales: BTreeMap::new(),
+            advances: advances::Advances::default(),
             recovered: RecoveredCheckpoints::default(),
         }
     }

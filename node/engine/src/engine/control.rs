@@ -73,6 +73,9 @@ impl Engine {
             Control::GuaranteedOnly { is_on } => {
                 self.with_wallet(step, |wallet, step, _| wallet.set_guaranteed_only(step, is_on));
             }
+            Control::Advance { up_to } => {
+                self.with_wallet(step, |wallet, step, _| wallet.consent_to_advance(step, up_to));
+            }
             Control::Notes { writes, changed } => {
                 writes.into_iter().for_each(|(name, text)| self.notes.write(step, name, text));
                 changed.into_iter().for_each(|id| self.notes.log_change(step, id));

@@ -1,5 +1,6 @@
 //! Loading of the wallet from persisted state.
 
+use super::advance::ADVANCE_KEY;
 use super::archive::{ARCHIVE_PAGE_PREFIX, INDEX_PREFIX};
 use super::cover::COVER_KEY;
 use super::lookup::holds;
@@ -46,6 +47,8 @@ impl Wallet {
                     wallet.coverage.load(suffix, &bytes).ok_or(LoadError::State(key))?;
                 } else if let Some(suffix) = key.strip_prefix(MAIL_KEY) {
                     wallet.correspondence.load(suffix, &bytes).ok_or(LoadError::State(key))?;
+                } else if key == ADVANCE_KEY {
+                    wallet.advance = read(&key, &bytes)?;
                 } else if key == SUSPENDED_KEY {
                     wallet.suspended = read(&key, &bytes)?;
                 } else if let Some(suffix) = key.strip_prefix(INDEX_PREFIX) {

@@ -53,6 +53,10 @@ impl Wallet {
         if self.log.is_stopped() {
             return Err(SignError::Stopped.into());
         }
+        let is_barred = replica.is_proven(&me) || replica.is_frozen(&me);
+        if let Some(left) = self.own_and_takings(step.now()).filter(|it| amount > *it && !is_barred) {
+            return Err(PayError::Limit { left });
+        }
         let parts = match payer::grant_for(replica, step, &self.log, amount, step.now()) {
             Ok(grant) if request.takes_parts() => self.use_remainder(step, replica, grant, amount),
             Ok(grant) => alloc::vec![((***grant).clone(), amount)],

@@ -124,6 +124,9 @@ pub struct Balance {
     pub grants: Vec<GrantView>,
     /// The most that can be paid now to a payee that accepts multi-part payments.
     pub in_parts: Amount,
+    /// What the grants hold beyond their `left`: the part of an advance that no sale backs yet. It
+    /// cannot be spent, but it can be recalled.
+    pub withheld: Amount,
     /// The offline limit that the owner has requested, while the bank has neither granted nor
     /// refused it.
     pub asked: Option<Amount>,
@@ -173,8 +176,15 @@ impl Wallet {
         let granted = known.is_some_and(|it| it.grants().any(|held| is_spendable(held.serial)));
         let newest = self.own_records().next();
         let has_paid = newest.is_some_and(|it| is_spendable(it.signed.header.serial));
-        let grants: Vec<GrantView> =
+        let mut grants: Vec<GrantView> =
             grants.into_iter().map(|grant| self.grant_view(replica, grant, shelf)).collect();
+        let unspent = parts::sum(grants.iter().map(|grant| grant.left));
+        let most = self.own_and_takings(now).map_or(unspent, |it| it.min(unspent));
+        let mut rest = most;
+        for grant in &mut grants {
+            (grant.left, grant.cap) = (grant.left.min(rest), grant.cap.min(most));
+            rest = rest.sub(grant.left).unwrap_or_default();
+        }
         let sum = |chosen: &dyn Fn(&Record) -> bool| {
             parts::sum(self.records.values().filter(|record| chosen(record)).map(|it| it.sum))
         };
@@ -193,7 +203,8 @@ impl Wallet {
         Balance {
             currency: self.currency(replica, shelf),
             grant: grants.last().copied(),
-            in_parts: grants.iter().map(|grant| grant.cap).fold(in_parts, Amount::max),
+            in_parts: grants.iter().map(|grant| grant.cap).fold(in_parts.min(most), Amount::max),
+            withheld: unspent.sub(most).unwrap_or_default(),
             asked: self.requested_limit(replica, shelf),
             ended: grants.is_empty() && self.ended_by_owner().is_some(),
             barred,

@@ -58,6 +58,11 @@ impl Wallet {
         if !is_sum {
             return Err(RefundError::Sum { left });
         }
+        // With an advance, a refund from the limit could spend credit that no sale repays.
+        let most = self.own_and_takings(step.now());
+        if let Some(left) = most.filter(|it| sum.unwrap_or(left) > *it) {
+            return Err(RefundError::Funds { left });
+        }
         if party.author.bank != self.keys.author.bank && shares.len() > 1 {
             let shares = shares.iter().map(|(_, share)| *share);
             self.check_spendable(step, replica, shares).map_err(RefundError::OtherBank)?;

@@ -67,6 +67,7 @@ impl Wallet {
         // Repeat the owner's requested limit until the bank answers it.
         let wish = self.requested_limit(replica, step).unwrap_or_default();
         let asked = self.sign_grant_request(step, replica, grant, wish);
+        self.expect_statement();
         if asked.is_ok() && matches!(renewal, Renewal::Restart(_)) {
             // Signing fails only if the log is full, and then renewal is impossible anyway.
             _ = self.sign(step, Draft::unpaid(Kind::CLOSE, grant, Purpose::Close, None));

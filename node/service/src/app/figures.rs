@@ -35,7 +35,11 @@ pub(super) fn balance(device: &DeviceView<'_>, stored: &Value) -> Result<WalletB
     let scanned = reflected_until.map_or(0, |it| lines::scanned_after(device.engine, it));
 
     let mut balance = WalletBalance::default();
-    let known = known.map(|it| sum([it, credited, scanned]).saturating_sub(sent.since(counted)));
+    let advance = device.engine.advance();
+    let short = if news.is_some() { advance.short.minor() } else { minor("short") };
+    let (had, spent) =
+        (known.map(|it| sum([it, credited, scanned])), sum([sent.since(counted), short]));
+    let known = had.map(|it| it.saturating_sub(spent));
     balance.last_known_minor = known.map(|it| it.max(offline.left_minor));
     balance.last_known_at = at;
     balance.can_pay_minor = balance.last_known_minor.unwrap_or(offline.left_minor);
@@ -48,9 +52,16 @@ pub(super) fn balance(device: &DeviceView<'_>, stored: &Value) -> Result<WalletB
     balance.owed_minor = sum([minor("late_owed"), sent.owed()]);
     balance.unreported_minor = sent.late;
     balance.online = stored["balance"].as_u64().map(|it| {
-        let unspent = offline.left_minor.saturating_add(sent.recalled);
-        funds(it, unspent.min(minor("reserved")), balance.owed_minor)
+        let unspent = sum([offline.left_minor, offline.withheld_minor, sent.recalled]);
+        funds(it, unspent.min(minor("reserved")), sum([balance.owed_minor, minor("lent")]))
     });
+    if advance.is_binding || short > 0 {
+        // Sales that she has spent, or can spend, are no longer coming.
+        let overdrawn = spent.saturating_sub(had.unwrap_or(0));
+        let offered = balance.can_pay_minor.saturating_sub(known.unwrap_or(0));
+        balance.owed_minor = sum([balance.owed_minor, overdrawn.saturating_sub(balance.coming_minor)]);
+        balance.coming_minor = balance.coming_minor.saturating_sub(sum([overdrawn, offered]));
+    }
     balance.offline = offline;
     Ok(balance)
 }
@@ -63,29 +74,33 @@ pub(super) fn snapshot(device: &DeviceView<'_>, account: &Value) -> Result<Value
     let (offline, sent) =
         (wallet::balance(device.engine, device.shelf, device.now)?, Sent::read(device));
     let received = Received::read(device, &offline, None);
-    let (mut reserved, mut set_aside) = (0, lines::held(device.engine));
+    let (mut reserved, mut lent, mut set_aside) = (0, 0, lines::held(device.engine));
     for other in all("devices") {
-        let amount_minor = minor(other, "reserved_minor");
+        let [reserve, loan] = ["reserved_minor", "advance_minor"].map(|it| minor(other, it));
         let reason = match (other["frozen"] == true, other["is_this"] == true) {
             (true, _) => SetAsideReason::StoppedDevice,
             (false, false) => SetAsideReason::OtherDevice,
             (false, true) => {
-                reserved = amount_minor;
+                (reserved, lent) = (reserve, sum([lent, loan]));
                 continue;
             }
         };
+        lent = sum([lent, loan.saturating_sub(reserve)]);
+        let amount_minor = reserve.saturating_sub(loan);
         set_aside.push(SetAside { amount_minor, reason, until: other["back_by"].as_u64() });
     }
     set_aside.retain(|it| it.amount_minor > 0);
     let late_owed = account["owed_minor"].as_u64().unwrap_or(minor(account, "late_owed_minor"));
-    let (online, unspent) =
-        (minor(account, "balance_minor"), offline.left_minor.saturating_add(sent.recalled));
-    let funds = funds(online, unspent.min(reserved), sum([late_owed, sent.owed()]));
+    let online = minor(account, "balance_minor");
+    let unspent = sum([offline.left_minor, offline.withheld_minor, sent.recalled]);
+    let funds = funds(online, unspent.min(reserved), sum([late_owed, sent.owed(), lent]));
     Ok(json!({
         "balance": online,
         "late_owed": late_owed,
         "late_due": account["late_due_minor"],
         "reserved": reserved,
+        "lent": lent,
+        "short": lent.saturating_sub(sum([online, unspent.min(reserved)])),
         // Refused payments, expired grants, and new grants that the device has yet to receive.
         "returning": reserved.saturating_sub(sum([unspent, sent.promised])),
         "set_aside": set_aside,

@@ -10,6 +10,7 @@ use crate::wallet;
 use hundi_api::Done;
 use hundi_api::app::{WalletBalance, WalletError};
 use hundi_api::wallet::Recall;
+use hundi_engine::wallet::GrantView;
 use hundi_engine::{Engine, ask};
 use hundi_ledger::money::Amount;
 use hundi_ledger::replica::Shelf;
@@ -54,7 +55,10 @@ pub(super) fn import(engine: &Engine, batch: &mut Batch, [spendable, entries]: [
 
 async fn shortfall(host: &Host, minor: u64) -> Result<u64, WalletError> {
     let account = fetch_account(host, None).await?;
-    Ok(minor.saturating_sub(account["balance_minor"].as_u64().unwrap_or(0)))
+    // Whatever reaches the account first repays its advances.
+    let devices = account["devices"].as_array().into_iter().flatten();
+    let needed = devices.filter_map(|it| it["advance_minor"].as_u64()).fold(minor, u64::saturating_add);
+    Ok(needed.saturating_sub(account["balance_minor"].as_u64().unwrap_or(0)))
 }
 
 /// Returns the entries that bring the account to `minor`: none if it has that much, or if the
@@ -120,8 +124,11 @@ pub fn requested_recall(
     serials: &Value,
 ) -> Option<ask::Recall> {
     let serials = serials.as_array()?;
-    let grants = engine.balance(now, shelf)?.grants;
-    let recalled = grants.iter().filter(|grant| serials.iter().any(|it| *it == grant.serial.0));
-    let amount = Amount::new(recalled.map(|it| it.left.minor()).sum()).ok()?;
+    let balance = engine.balance(now, shelf)?;
+    let is_listed = |grant: &&GrantView| serials.iter().any(|it| *it == grant.serial.0);
+    // What is withheld lies in the newest grants.
+    let withheld = balance.grants.last().filter(is_listed).map(|_| balance.withheld);
+    let recalled = balance.grants.iter().filter(is_listed).map(|it| it.left).chain(withheld);
+    let amount = Amount::new(recalled.map(Amount::minor).sum()).ok()?;
     (!amount.is_zero()).then_some(ask::Recall { amount })
 }

@@ -52,6 +52,7 @@ impl Work<'_> {
             Cause::Rebuild(..) => {
                 self.post_loan(currency, [account, Account::CustomerLoan(customer)], amount);
             }
+            Cause::Advance(device) => self.repay_advance(device, amount),
             Cause::Payout(entry) => self.recover(&entry, amount),
             Cause::Guarantee(..) => {
                 let change = Change::Recovered { customer, currency, amount };

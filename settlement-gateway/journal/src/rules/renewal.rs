@@ -67,6 +67,10 @@ pub struct RenewalSettings {
     /// struct.
     #[borsh(skip)]
     pub stretch: OfflineAllowance,
+    /// The most that the limit and an [advance](crate::advance) may be together, if the bank has such
+    /// a maximum. Not serialised either.
+    #[borsh(skip)]
+    pub total_max: Option<Amount>,
 }
 
 /// Limits on how long a device can keep paying without contacting its bank.
@@ -230,6 +234,15 @@ impl RenewRequest {
     }
 }
 
+/// What a device's grants may hold, in minor units. Both amounts include its advance.
+#[derive(Clone, Copy)]
+struct Budget {
+    /// The most in all grants together.
+    limit: u64,
+    /// The money that is available for new ones.
+    free: u64,
+}
+
 /// Whether a device is due another spending grant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Renewal {
@@ -271,12 +284,12 @@ impl Bank {
             return Renewal::Later;
         }
         let is_here = is_here || close.is_some();
-        let live = author.in_force(now).count();
+        let (live, budget) = (author.in_force(now).count(), self.budget(key, author, standing, now));
         if live >= HALVES {
             // Top up if the limit or the balance has grown since the last grant.
-            let half = self.half(author, standing.in_force(), now);
+            let half = self.half(author, budget, now);
             let granted: u64 = author.in_force(now).map(|it| it.grant.limit.minor()).sum();
-            let next = self.next_half(author, standing.in_force(), now).minor();
+            let next = self.next_half(author, budget, now).minor();
             let is_more = next.min((2 * half).saturating_sub(granted)) >= half.div_ceil(2).max(1);
             let pays = |tip: &Claim| author.in_force(now).any(|it| it.grant.serial <= tip.serial);
             let is_here = is_here || tip.is_some_and(pays);
@@ -305,7 +318,7 @@ impl Bank {
                 return Renewal::Later;
             }
         }
-        if self.next_half(author, standing.in_force(), now).is_zero() {
+        if self.next_half(author, budget, now).is_zero() {
             return Renewal::Later;
         }
         // Older wallets, which never request renewal, pay only from the newest grant.
@@ -329,12 +342,20 @@ impl Bank {
             .is_some_and(|before| before.kind == Kind::GRANT_REQUEST && Some(before.time) == time)
     }
 
+    fn budget(&self, key: &PublicKey, author: &Author, settings: &RenewalSettings, now: u32) -> Budget {
+        let own = settings.in_force().minor();
+        let room = settings.total_max.map_or(u64::MAX, |it| it.minor().saturating_sub(own));
+        let advance = self.advance_in_force(key, now).minor().min(room);
+        let held = self.state.books.held(Account::Customer(author.customer), author.currency);
+        let unused = advance.saturating_sub(self.lent_to(key).minor());
+        Budget { limit: own + advance, free: held.minor() + unused }
+    }
+
     /// The target grant size: half the limit, or half the customer's funds per device if that is
     /// less. Grants are public, so the latter is rounded down to one significant digit to hide the
     /// balance.
-    fn half(&self, author: &Author, limit: Amount, now: u32) -> u64 {
+    fn half(&self, author: &Author, Budget { limit, free }: Budget, now: u32) -> u64 {
         let currency = author.currency;
-        let free = self.free_money(author);
         let devices = self.state.customers.get(&author.customer).into_iter();
         let devices = devices.flat_map(|it| &it.authors).filter_map(|key| {
             let held = self.state.authors.get(key)?;
@@ -351,20 +372,15 @@ impl Bank {
             money = money.saturating_add(reserves.sum());
         }
         let share = money / (count + u64::from(author.in_force(now).next().is_none())).max(1);
-        let limit = limit.minor();
         if share >= limit { limit / 2 } else { first_digit(share / 2) }
     }
 
-    fn free_money(&self, author: &Author) -> u64 {
-        self.state.books.held(Account::Customer(author.customer), author.currency).minor()
-    }
-
     /// The next grant's amount: the target size, capped by the unused limit and available funds.
-    fn next_half(&self, author: &Author, limit: Amount, now: u32) -> Amount {
-        let (half, free) = (self.half(author, limit, now), self.free_money(author));
+    fn next_half(&self, author: &Author, budget: Budget, now: u32) -> Amount {
+        let (half, Budget { limit, free }) = (self.half(author, budget, now), budget);
         // The total can exceed the limit if the device signed payments that were rejected.
         let promised = author.in_force(now).map(GrantState::unspent);
-        let room = limit.minor().saturating_sub(promised.sum());
+        let room = limit.saturating_sub(promised.sum());
         let size = half.min(room);
         let size = if size > free { first_digit(free) } else { size };
         Amount::new(size).unwrap_or_default()
@@ -375,8 +391,8 @@ impl Bank {
     /// Wallets apply a grant's cap to all parts together only if it is below the grant's limit. So a
     /// grant is either larger than the maximum, or so small that it cannot exceed the maximum
     /// together with the other small ones.
-    fn capped_half(&self, author: &Author, limit: Amount, payment_max: Amount, now: u32) -> Amount {
-        let (size, most) = (self.next_half(author, limit, now), payment_max.minor());
+    fn capped_half(&self, author: &Author, budget: Budget, payment_max: Amount, now: u32) -> Amount {
+        let (size, most) = (self.next_half(author, budget, now), payment_max.minor());
         if size > payment_max || size.is_zero() {
             return size;
         }
@@ -384,10 +400,10 @@ impl Bank {
         let binds = |it: &GrantState| it.grant.cap < it.grant.limit && it.grant.cap <= payment_max;
         let small: u64 =
             grants.iter().rev().take_while(|it| !binds(it)).map(|it| it.unspent()).sum();
-        let room = limit.minor().saturating_sub(grants.iter().map(|it| it.unspent()).sum());
+        let room = budget.limit.saturating_sub(grants.iter().map(|it| it.unspent()).sum());
         let is_bound = small == 0 && !grants.is_empty();
-        let needs_larger = !is_bound && 2 * self.half(author, limit, now) > most;
-        let size = match needs_larger && most < room.min(self.free_money(author)) {
+        let needs_larger = !is_bound && 2 * self.half(author, budget, now) > most;
+        let size = match needs_larger && most < room.min(budget.free) {
             true => most + 1,
             false => size.minor().min(most.saturating_sub(small)),
         };
@@ -447,16 +463,19 @@ impl Work<'_> {
             && self.idle_request(key, now).is_some_and(|it| it.serial == GrantRequest::IDLE);
         for _ in 0..count {
             let author = self.state().authors.get(key);
-            let limit =
-                author.map(|it| self.bank.capped_half(it, standing.in_force(), *payment_max, now));
+            let limit = author.filter(|it| it.check_grant_limits(now).is_ok()).map(|it| {
+                let budget = self.bank.budget(key, it, standing, now);
+                self.bank.capped_half(it, budget, *payment_max, now)
+            });
             let Some(limit) = limit.filter(|limit| !limit.is_zero()) else { return };
             let terms = GrantTerms {
                 cap: limit.min(*payment_max),
                 expiry_seconds: if is_extended { extended } else { ordinary },
                 ..standing.stretch.terms(limit, self.bank.penalty)
             };
+            self.lend_for_grant(*key, limit);
             if self.issue_grant(*key, terms).is_err() {
-                // Checkpoints are full or the bank has no sealing key. A later renewal retries.
+                // The bank has no sealing key. A later renewal retries.
                 return;
             }
         }

@@ -6,6 +6,7 @@ use crate::debt::Cause;
 use crate::fact::{self, Fact};
 use crate::payout::Payout;
 use crate::state::State;
+use crate::state::advances::Terms;
 use crate::state::apply::ApplyError;
 use crate::state::event::COVER_FORMAT;
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -147,6 +148,10 @@ impl State {
             self.covers.store(payout, number);
         } else if let Some(finding) = fact.read(fact::FINDING) {
             self.liability.note(finding);
+        } else if let Some(terms) = fact.read::<Terms>(fact::ADVANCE_TERMS) {
+            // The device asks for its news when its cover has another number.
+            self.covers.by_device.entry(terms.device).and_modify(|it| it.number = number);
+            self.advances.set_terms(terms);
         }
     }
 }

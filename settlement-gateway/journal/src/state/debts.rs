@@ -89,7 +89,7 @@ impl OpenDebts {
     }
 
     /// Opens, updates or ends a debt. An open one keeps its place in the order of collection.
-    fn store(&mut self, mut debt: Debt) {
+    pub(super) fn store(&mut self, mut debt: Debt) {
         if let Some(before) = self.remove(debt.cause) {
             (debt.number, debt.opened_at) = (before.number, before.opened_at);
         }
@@ -133,7 +133,7 @@ impl OpenDebts {
 }
 
 /// A debt to the bank that `event` opens.
-fn to_bank(
+pub(super) fn to_bank(
     event: &Event,
     cause: Cause,
     (debtor, currency): (CustomerId, Currency),
@@ -278,8 +278,15 @@ impl State {
             }
             return Ok(());
         }
-        if let Some(deadline) = fact.read(fact::COVER_EXPIRED) {
-            return self.covers.expire(deadline);
+        if let Some(deadline @ (_, device)) = fact.read(fact::COVER_EXPIRED) {
+            self.covers.expire(deadline)?;
+            if self.covers.by_device.get(&device).is_some_and(|it| it.promised.is_empty()) {
+                self.advances.end(device);
+            }
+            return Ok(());
+        }
+        if let Some(loan) = fact.read(fact::ADVANCE_LOAN) {
+            return self.note_loan(event, loan);
         }
         if let Some((entry, amount)) = fact.read::<(Hash, Amount)>(fact::PAYOUT_PARKED) {
             self.covers.parked.remove(&entry);

@@ -19,8 +19,8 @@ fn prefix(format: u16) -> String {
 impl State {
     pub(crate) fn encode_to(&self, bytes: &mut Vec<u8>) {
         bytes.extend(prefix(self.holds.format).bytes());
-        let Self { debts, gaps, covers, liability, lost_sales, holds, .. } = self;
-        let parts = (debts, gaps, covers, liability, lost_sales, holds, self);
+        let Self { debts, gaps, covers, liability, lost_sales, advances, holds, .. } = self;
+        let parts = (debts, gaps, covers, liability, lost_sales, advances, holds, self);
         // Writing to memory does not fail.
         drop(borsh::to_writer(bytes, &parts));
     }
@@ -30,9 +30,9 @@ impl State {
         let (format, rest) = (0..=FORMAT)
             .find_map(|format| Some((format, snapshot.strip_prefix(prefix(format).as_bytes())?)))?;
         // Unlike a record, a snapshot is never hashed, so its encoding need not be proved canonical.
-        let (debts, gaps, covers, liability, lost_sales, holds, state) =
+        let (debts, gaps, covers, liability, lost_sales, advances, holds, state) =
             borsh::from_slice(rest).ok()?;
-        let mut state = Self { holds, debts, gaps, covers, liability, lost_sales, ..state };
+        let mut state = Self { holds, debts, gaps, covers, liability, lost_sales, advances, ..state };
         state.holds.format = format;
         Some(state)
     }
