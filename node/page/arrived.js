@@ -52,7 +52,7 @@ const paidIn = ({ lines, currency }) => lines.filter((it) => it.what === "counte
   ({ ref: `${minor}-${at}`, direction: "in", kind: "payment", state: "settled", amount_minor: minor, currency, time: at, who: say("line-counter") }));
 
 /** Many payments as one. */
-const together = (all) => ({ ...all[0], id: undefined, ref: `many-${idOf(all[0])}`, name: undefined, memo: undefined, request: undefined, step: undefined, who: say("in-many", { count: all.length }),
+const together = (all) => ({ ...all[0], id: undefined, ref: `many-${idOf(all[0])}`, name: undefined, memo: undefined, request: undefined, step: undefined, cash: undefined, who: say("in-many", { count: all.length }),
   state: all.some((it) => it.state !== "settled") ? "received" : "settled", guaranteed: all.every((it) => it.state === "settled" || it.guaranteed),
   present_by: Math.min(...all.map((it) => it.present_by ?? Infinity)), shortfall_minor: 0, amount_minor: all.reduce((sum, it) => sum + it.amount_minor, 0) });
 
@@ -154,6 +154,7 @@ export function Received({ arrived, list, name, cover, go, children }) {
       <p class="stacked"><${Sum} text=${sumOf(payment)} kind=${ended ? "gone" : ""} /> <b class=${who(payment).length > 32 ? "small" : "name"}>${who(payment)}</b></p></div>
     ${sure && html`<${InAll} payment=${arrived} sale=${arrived.sale} />`}${arrived.isForStopped && html`<p class="lead">${say("for-stopped-phone")}</p>`}
     ${caution && html`<${Yet}>! ${caution}</${Yet}>`}
+    ${sure && !caution && payment.cash && html`<p class="lead">${say(`cash-${payment.cash}-came`)}</p>`}
     ${changeOwed(counted).map(({ minor }) => html`<${Yet}>! ${say("sale-change", { sum: money(minor, payment.currency) })}</${Yet}>`)}
     ${also && html`<p class="small"><b>${say("match-also", { others: also })}</b></p>`}
     ${sure && cover?.ceiling_minor > 0 && isUnguaranteed(payment) && html`<${Yet}>! ${say("cover-outside")}</${Yet}>`}

@@ -9,7 +9,7 @@ import { ask, shows } from "/page/device.js";
 import { TAGS, fill } from "/page/languages.js";
 import { replace } from "/page/navigation.js";
 import { Back, Bar, Dock, Icon, Sum } from "/page/parts.js";
-import { bankNow, called } from "/page/payment.js";
+import { bankNow, called, memoOf } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
 import { Code } from "/page/qr-code.js";
 import encodeQR from "/page/vendor/qr.js";
@@ -70,7 +70,7 @@ function Sale(props) {
   return html`<section class="screen">
     <${Bar} title=${own.payee ? called(own) : say("get-paid")} />
     <div class="middle"><div class="bill"><div class="stub">${isAway && html`<${Viewfinder} read=${read} />`}
-        ${request.amount_minor ? html`<${Sum} minor=${request.amount_minor} currency=${request.currency} />` : html`<b>${say("any-sum")}</b>`}${memo && html`<p class="who">${memo}</p>`}
+        ${request.amount_minor ? html`<${Sum} minor=${request.amount_minor} currency=${request.currency} />` : html`<b>${say("any-sum")}</b>`}${memo && html`<p class="who">${memoOf({ memo })}</p>`}
         <${PaidInPart} sale=${sale} claims=${claims} go=${go} /></div>
         ${!isSpent && html`<${Code} text=${link} kind="request" />`}</div>
       <${AlertsAge} freshness=${freshness} />${isAway && html`<${CoverLeft} cover=${cover} minor=${request.amount_minor} />`}

@@ -3,13 +3,23 @@
 import { html, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
+import { storage } from "/page/fallback-storage.js";
 import { Icon } from "/page/parts.js";
 import { lastDay, money, say } from "/page/words.js";
 
 /**
  * @typedef {{ active: boolean, currency: string | null, ceiling_minor: number, per_payer_minor: number, used_minor: number,
- *   left_minor: number, next_sale_minor: number, accept_until: number, guaranteed_only: boolean }} Cover
+ *   left_minor: number, next_sale_minor: number, accept_until: number, guaranteed_only: boolean, advance_offered_minor: number,
+ *   advance_minor: number, advance_pending: boolean, agent: boolean }} Cover
  */
+
+const ANSWERED = "advance-answered";
+
+/** @param {Cover} [cover] Whether the bank offers a larger advance than the owner has agreed to or declined. */
+export const offersAdvance = (cover) => cover && cover.advance_offered_minor > Math.max(cover.advance_minor, Number(storage.getItem(ANSWERED)));
+
+/** @param {Cover} cover Hides the card for this offer. */
+export const putOffAdvance = (cover) => storage.setItem(ANSWERED, String(cover.advance_offered_minor));
 
 /**
  * Says how large a sale is guaranteed, and warns if `minor` is more. A wallet without cover shows nothing.

@@ -104,7 +104,8 @@ export function Refund({ payment, initial, rail, list, account, balance, go }) {
   // The bank credits a sale before it takes its refund.
   const most = balance.can_pay_minor + (id ? Math.max(0, (payment.pending_minor ?? 0) - before) : 0);
   const isShort = !isBusy && !problem && !wrong && minor > most;
-  if (isShort && account) wrong = say("above-account", { sum: money(most, currency) });
+  if (id && !isBusy && !problem && !wrong && balance.withheld_minor > 0 && minor > balance.left_minor) wrong = say("above-takings", { sum: money(balance.left_minor, currency) });
+  else if (isShort && account) wrong = say("above-account", { sum: money(most, currency) });
   // An offline refund that has failed leaves `before` as it was, and may be signed anew.
   const [opened] = useState(Date.now);
   const key = `back-${ref ?? `${id}-${opened}`}-${before}-${minor}${rail?.failures ? `-${rail.failures}` : ""}`;
@@ -120,7 +121,7 @@ export function Refund({ payment, initial, rail, list, account, balance, go }) {
     <${Slip} name=${called(latest(list, payment))} about=${say("has-paid", { sum: money(payment.amount_minor, currency), day: day(payment.time) })}>
       <label>${say("how-much", { currency: sign(currency) })}<input class="large" inputmode="decimal" value=${text} onFocus=${(it) => it.target.select()} onInput=${(it) => setText(it.target.value)} /></label>
       <p class="soft small">${before > 0 ? `${say("refund")}: ${money(before, currency)}` : say("refund-part")}</p>
-      ${isShort && !account && html`<p role="status"><b>${say("refund-short", { sum: money(most, currency) })}</b></p>`}<${Problem} text=${wrong || problem} /></${Slip}>
+      ${isShort && !account && !wrong && html`<p role="status"><b>${say("refund-short", { sum: money(most, currency) })}</b></p>`}<${Problem} text=${wrong || problem} /></${Slip}>
     <${Dock}><button class="or" onClick=${back}>${say("not-now")}</button>
       ${wrong ? html`<${Gap} />` : html`<button class="do sign" disabled=${isBusy} onClick=${give}>${say("refund-do", { sum: money(minor, currency) })}</button>`}</${Dock}></section>`;
 }

@@ -3,7 +3,7 @@
 import { html, useEffect, useMemo, useRef, useState } from "/page/vendor/preact.js";
 import { back, useKept } from "/page/navigation.js";
 import { Bar, Dock, Row, Small } from "/page/parts.js";
-import { called, dayOf, madeAt, memoOf, sureness, takings } from "/page/payment.js";
+import { called, cashOf, dayOf, madeAt, memoOf, sureness, takings } from "/page/payment.js";
 import { ask } from "/page/device.js";
 import { wallet } from "/page/wallet.js";
 import { day, decimals, money, say } from "/page/words.js";
@@ -18,9 +18,9 @@ const Line = ({ payment, go }) => useMemo(() => html`<li><${Row} payment=${payme
 const isAsDelegate = ({ via, key, slot }) => via && (key || slot);
 
 function total(rows) {
-  const out = rows.filter((it) => it.direction === "out" && it.kind === "payment" && !sureness(it).ended && !isAsDelegate(it));
-  const sums = { ...takings(rows), paid: out.reduce((sum, it) => sum + it.amount_minor - it.returned_minor, 0) };
-  const said = ["settled", "waits", "owed", "disputed", "returned", "paid"].filter((kind) => sums[kind] > 0);
+  const out = rows.filter((it) => it.direction === "out" && it.kind === "payment" && !it.cash && !sureness(it).ended && !isAsDelegate(it));
+  const sums = { ...takings(rows), ...cashOf(rows), paid: out.reduce((sum, it) => sum + it.amount_minor - it.returned_minor, 0) };
+  const said = ["settled", "waits", "owed", "disputed", "returned", "paid", "out", "in"].filter((kind) => sums[kind] > 0);
   return said.map((kind) => say(`day-${kind}`, { sum: money(sums[kind], rows[0].currency) })).join(" · ");
 }
 

@@ -12,7 +12,7 @@ import { back } from "/page/navigation.js";
 import { FEW_PAYMENTS, OfflineSummary, coming, setAside } from "/page/offline.js";
 import { Dock, Icon, Row, Small, Sum } from "/page/parts.js";
 import { RecentPayees, recentPayees } from "/page/payees.js";
-import { bankNow, dayOf, ofDay, ownTill, takings } from "/page/payment.js";
+import { CASH_OUT, bankNow, cashOf, dayOf, ofDay, ownTill, signed, takings } from "/page/payment.js";
 import { platform } from "/page/platform.js";
 import { externalFeature } from "/page/rails.js";
 import { sells as isSeller } from "/page/role.js";
@@ -75,6 +75,7 @@ export function Home(all) {
   }, [own?.frozen]);
   const sells = isSeller();
   const types = sells || keypad;
+  const isAgent = all.cover?.agent;
   useEffect(() => { if (!types) setText(""); }, [types]);
   const press = (key) => {
     if (arrived && !text) seen();
@@ -86,7 +87,7 @@ export function Home(all) {
   const show = async () => {
     if (own?.frozen) return setProblem(say("stopped-sale"));
     try {
-      await begin(totalOf(text, currency), memo);
+      await begin(totalOf(text, currency), isAgent ? CASH_OUT : memo);
       go("Ask");
     } catch (refused) {
       setProblem(refused.message);
@@ -97,7 +98,8 @@ export function Home(all) {
   const till = ownTill(sold);
   const earned = useMemo(() => takings(till || sold), [sold]);
   const name = balance.name ?? account?.name ?? own?.bank ?? "hundi";
-  const evening = (earned.count + earned.returns > 0 || sells || till) && html`<button class="chip" onClick=${() => go("Evening")}>${say(till ? "this-till" : "today", { sum: money(earned.total, currency) })}</button>`;
+  const evening = isAgent ? html`<button class="chip" onClick=${() => go("CashDay")}>${say("cash-today", { sum: signed(cashOf(till || sold).difference, currency) })}</button>`
+    : (earned.count + earned.returns > 0 || sells || till) && html`<button class="chip" onClick=${() => go("Evening")}>${say(till ? "this-till" : "today", { sum: money(earned.total, currency) })}</button>`;
   const speakNext = async () => {
     await switchLanguage();
     go("Home", { keypad, kept: { text, memo } });
@@ -115,8 +117,8 @@ export function Home(all) {
   const history = link("History", "history");
   const [isAdding, minor] = [text.includes("+"), typedMinor(text, currency)];
   const sum = isAdding ? String(minor / 10 ** decimals(currency)) : text;
-  const pay = (kind) => html`<button class="${kind} scans" onClick=${() => go("Scan", { typed: types && { sum, memo } })}><${Icon} name="scan" /><span>${say("pay")}</span></button>`;
-  const getPaid = (kind, then) => html`<button class=${kind} onClick=${then}><${Icon} name="code" />${say("get-paid")}</button>`;
+  const pay = (kind) => html`<button class="${kind} scans" onClick=${() => go("Scan", { typed: types && { sum, memo } })}><${Icon} name="scan" /><span>${say(isAgent ? "cash-in" : "pay")}</span></button>`;
+  const getPaid = (kind, then) => html`<button class=${kind} onClick=${then}><${Icon} name="code" />${say(isAgent ? "cash-out" : "get-paid")}</button>`;
   // Whatever comes and goes is below the buttons, so that none changes its place.
   if (!types) {
     return html`<section class="screen home payer"><${Toast} arrived=${!arrived?.stays && arrived} list=${list} />${cover}
@@ -145,7 +147,7 @@ export function Home(all) {
       <div class="body"><div class="head">${latest}${history}</div>${waits[0] || entryPoints}</div>${status}
       <div class="middle ${text || memo || problem ? "" : "unused"}">${isAdding && html`<p class="terms soft"><bdi>${text.replaceAll("+", " + ")}</bdi></p>`}
         <${Sum} as="h1" text=${isAdding ? money(minor, currency) : typing(text, currency)} aria-live="polite" />
-        <input class="plain" aria-label=${say("what-for")} placeholder=${say("what-for")} maxlength="60" value=${memo} onInput=${(it) => setMemo(it.target.value)} />
+        ${!isAgent && html`<input class="plain" aria-label=${say("what-for")} placeholder=${say("what-for")} maxlength="60" value=${memo} onInput=${(it) => setMemo(it.target.value)} />`}
         ${problem ? html`<${Problem} text=${problem} />` : html`<${CoverLeft} cover=${all.cover} minor=${minor} />`}</div>`}</div>
     <${Keys} press=${press} adds />
     <${Dock}>${sells ? [pay("or"), main] : [main, pay("or")]}</${Dock}></section>`;

@@ -11,7 +11,7 @@ import { newKey } from "/page/once.js";
 import { draft, draftAsked, isOfBank, unanswered, useAccount } from "/page/online.js";
 import { Back, Bar, Dock, Gap, Icon, Sum } from "/page/parts.js";
 import { rememberWallCode } from "/page/payees.js";
-import { bankNow, called, dayOf, sureness, waitsForPayee } from "/page/payment.js";
+import { CASH_IN, CASH_OUT, bankNow, called, dayOf, memoOf, sureness, waitsForPayee } from "/page/payment.js";
 import { isFull, keep, ownName, renewLink } from "/page/people.js";
 import { platform } from "/page/platform.js";
 import { spendable } from "/page/purse.js";
@@ -66,6 +66,7 @@ export const Missed = ({ text, why, button, open, another, go }) => html`<sectio
 function whyNot({ own, balance, asked, minor, most, account }) {
   const sum = (minor) => ({ sum: money(minor, asked.currency) });
   if (most === 0 && balance.expiry && balance.payments_left === 0) return say("refused-unsettled");
+  if (balance.withheld_minor > 0 && (most === 0 ? balance.left_minor === 0 : minor > balance.left_minor)) return say("above-takings", sum(balance.left_minor));
   if (most === 0 && family().lock_required && !own.frozen) return say("minor-needs-network");
   if (most === 0) return say(own?.digits ? "digits-first" : own?.frozen || balance.barred ? "stopped-why" : "no-limit-why");
   if (minor <= most) return "";
@@ -90,7 +91,7 @@ function useRouteChoice(query, balance) {
   return choice;
 }
 
-export function Confirm({ own, uri, asked, typed, balance, payments, credits, account: known, isAway, isOfflineOnly, go: goOn, look }) {
+export function Confirm({ own, uri, asked, typed, balance, payments, credits, cover, account: known, isAway, isOfflineOnly, go: goOn, look }) {
   const { currency } = asked;
   const [sum, setSum] = useState((!asked.amount_minor && typed?.sum) || "");
   const [note, setNote] = useState(typed?.memo ?? "");
@@ -157,7 +158,8 @@ export function Confirm({ own, uri, asked, typed, balance, payments, credits, ac
     return html`<${Missed} text=${say(`missed${arrived}`, about(missed.current))} why=${say(`missed-why${arrived}`)} button=${say(waits ? "show-again" : "see-payment")} go=${go}
       open=${() => go("Detail", { payment: missed.current, isFresh: true })} another=${() => setAnother(true)} />`;
   }
-  const memo = (isPoster && note.trim()) || undefined;
+  const isCash = cover?.agent || asked.memo === CASH_OUT;
+  const memo = cover?.agent ? CASH_IN : (isPoster && !isCash && note.trim()) || undefined;
   const order = { uri, amount_minor: asked.amount_minor ? null : minor, memo, again: isPoster };
   const draftOnline = async () => draft({ ...asked, note: memo }, uri, minor, account, isPoster, account.asks_place ? await where() : undefined);
   const pay = async () => {
@@ -210,8 +212,8 @@ export function Confirm({ own, uri, asked, typed, balance, payments, credits, ac
       ${asked.amount_minor
         ? html`<${Sum} minor=${asked.amount_minor} currency=${currency} />`
         : html`<label>${say("how-much", { currency: sign(currency) })}<input class="large" inputmode="none" value=${sum} onInput=${(it) => setSum(it.target.value)} /></label>`}
-      ${asked.memo && html`<p>${asked.memo}</p>`}
-      ${isPoster && html`<input name="note" aria-label=${say("what-for")} placeholder=${say("what-for")} maxlength="60" value=${note} onInput=${(it) => setNote(it.target.value)} />`}
+      ${cover?.agent ? html`<p class="lead">${say("cash-in-first")}</p>` : asked.memo && html`<p>${memoOf(asked)}</p>`}
+      ${isPoster && !isCash && html`<input name="note" aria-label=${say("what-for")} placeholder=${say("what-for")} maxlength="60" value=${note} onInput=${(it) => setNote(it.target.value)} />`}
       ${isPoster && !isKept && !isFull() && html`<label class="tick"><input type="checkbox" checked=${keeps} onChange=${(it) => setKeeps(it.target.checked)} />${say("keep")}</label>`}
       <p class="soft small">${isAsking ? !choice.isPending && say("joining") : isOnline ? !(isMinor && readsReceipts(uri)) && say(readsReceipts(uri) && !(member && isPoster) ? "online-why" : "online-older") : canPay && after} ${isOnline && account?.asks_place && say("place-why")}</p>
       ${memberRefusal && !isSuspended && !paid && html`<p class="note" role="status">${say(`ext-member-${memberRefusal}`)} ${canPay && say(memberRefusal === "down" ? "ext-member-fallback" : "ext-member-fallback-pending")}</p>`}

@@ -32,8 +32,14 @@ export function called({ name, counterparty, payee, kind, hold, review, voucher 
 /** Names owner and delegate, if a delegate made the payment. */
 export const paidVia = ({ via, kind }) => via && kind === "payment" && say("paid-via", via);
 
+/** The memos that a village agent's device writes. They tell a member's wallet that a payment is for cash. */
+export const [CASH_OUT, CASH_IN] = ["Cash out", "Cash in"];
+
 /** The memo to display: a group's settle-up is shown without its ID. */
-export const memoOf = ({ memo }) => (/^Settle-up \w{6}-\w{6}-\w{8}$/.test(memo) ? say("settle-up") : memo);
+export function memoOf({ memo, cash }) {
+  if (memo === CASH_OUT || memo === CASH_IN || (cash && !memo)) return say(`cash-${cash ?? (memo === CASH_IN ? "in" : "out")}`);
+  return /^Settle-up \w{6}-\w{6}-\w{8}$/.test(memo) ? say("settle-up") : memo;
+}
 
 /** Whether this device's bank pays a sale that its payer does not. The guarantee lasts through the day of its deadline. */
 const isGuaranteed = ({ guaranteed, state, present_by: until }) => guaranteed && state !== "settled" && state !== "refused" && until >= dayOf(bankNow());
@@ -47,7 +53,7 @@ export const guaranteeOf = (payment) =>
 
 /** What is said aloud when money has come. */
 export const spoken = (sum, payment) =>
-  [say(payment.name ? "say-received" : "say-received-alone", { sum, name: payment.name }), guaranteeOf(payment)].filter(Boolean).join(". ");
+  [payment.cash && say(`cash-${payment.cash}`), say(payment.name ? "say-received" : "say-received-alone", { sum, name: payment.name }), guaranteeOf(payment)].filter(Boolean).join(". ");
 
 /** What is missing from a payment whose other parts failed. */
 export const shortfallOf = ({ shortfall_minor: short, amount_minor: minor, paid_minor: paid, pending_minor: pending, state, currency }) =>
@@ -151,13 +157,22 @@ export const ofDay = (payments, start) => payments.filter((it) => madeAt(it) >= 
  * `total` that is left. Payments with the same `sale` are one sale.
  */
 export function takings(payments) {
-  const of = (direction, kind) => payments.filter((it) => it.direction === direction && it.kind === kind && !sureness(it).ended);
+  const of = (direction, kind) => payments.filter((it) => it.direction === direction && it.kind === kind && !it.cash && !sureness(it).ended);
   const [taken, given] = [of("in", "payment"), of("out", "refund")];
   const returned = given.reduce((sum, it) => sum + it.amount_minor, 0);
   const sums = { settled: 0, waits: 0, owed: 0, disputed: 0, returned, returns: given.length, count: new Set(taken.map((it) => it.sale ?? it)).size };
   for (const it of taken) sums[it.state === "settled" ? "settled" : sureness(it).owed ? "owed" : sureness(it).disputed ? "disputed" : "waits"] += it.amount_minor;
   return { ...sums, total: sums.settled + sums.waits + sums.owed - returned };
 }
+
+/** The cash that these payments have taken `out` at an agent's and paid `in`, and the `difference` in her drawer. */
+export function cashOf(payments) {
+  const sums = { out: 0, in: 0 };
+  for (const it of payments) if (it.cash && !sureness(it).ended) sums[it.cash] += it.amount_minor - it.returned_minor;
+  return { ...sums, difference: sums.in - sums.out };
+}
+
+export const signed = (minor, currency) => `${minor < 0 ? "−" : minor > 0 ? "+" : ""}${money(Math.abs(minor), currency)}`;
 
 /** Whether a payment that the bank held for a review has returned. */
 const isBack = (review) => ["declined", "withdrawn", "expired"].includes(review);

@@ -61,7 +61,7 @@ export function Scan(props) {
   const link = (screen, word) => own && !collects && !isPayer && html`<button class="text" onClick=${() => go(screen, { typed })}>${say(word)}</button>`;
   const bySound = own && collects && html`<button class="text" onClick=${() => go("HearVoucher")}>${say("by-sound")}</button>`;
   const purpose = collects ? "scan-payer" : isPayer && "scan-answer";
-  return html`<section class="screen"><${Bar} title=${say(purpose || "pay")}><span class="soft small" role="status">${progress}</span>
+  return html`<section class="screen"><${Bar} title=${say(purpose || (props.cover?.agent ? "cash-in" : "pay"))}><span class="soft small" role="status">${progress}</span>
       ${typed?.sum && html`<b>${typing(typed.sum, balance.currency)}</b>`}</${Bar}>
     ${collects && html`<${AlertsAge} freshness=${freshness} />`}
     <${Scanner} read=${read} begin=${say(purpose || "scan")} scanned=${scanned} links=${[link("PayTo", "number"), link("People", "payees"), bySound]} start><${Back} go=${go} /></${Scanner}></section>`;

@@ -8,6 +8,7 @@ import { loadDecoder } from "/page/scan.js";
 const FEATURES = {
   "/page/account.js": ["Account"],
   "/page/again.js": ["Again"],
+  "/page/cash-day.js": ["CashDay"],
   "/page/evening.js": ["Evening"],
   "/page/history.js": ["History"],
   "/page/laptop.js": ["Laptop"],
@@ -18,6 +19,8 @@ const FEATURES = {
   "/page/saved-payees.js": ["People", "Person"],
   "/page/vouchers.js": ["NewVoucher", "Voucher", "Vouchers"],
   "/page/groups": ["Groups"],
+
+  advance: ["Advance"],
 
   aliases: ["Alias", "Aliases", "ConfirmPayee", "NewAlias", "PayTo", "RotateAlias"],
 

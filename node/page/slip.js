@@ -33,7 +33,7 @@ export function Paid({ payment, own, balance, more, go, children }) {
     <header class="bar"><h1 class="clock">${seconds(time)}</h1><span class="small">${ago(time - payment.time)}</span></header>
     <div class="middle"><${Seal} kind="live ${payment.state === "settled" ? "solid" : ""}"><${Icon} name="tick" /></${Seal}>
       <div role="status"><${Sum} minor=${payment.amount_minor} currency=${payment.currency} />
-        <p class="name">${say("to", { name: called(payment) })}</p><p>${paidVia(payment)}</p><p><b>${!isSeen && `${marks} `}${text}</b> ${more ?? say(isSeen ? "can-go" : "paid-unseen")}</p></div>
+        <p class="name">${say("to", { name: called(payment) })}</p><p>${paidVia(payment)}</p><p><b>${!isSeen && `${marks} `}${text}</b> ${more ?? say(!isSeen ? "paid-unseen" : payment.cash ? `cash-${payment.cash}-paid` : "can-go")}</p></div>
       <${Problem} text=${problem || ((own?.frozen || balance.barred) && say("stopped"))} /></div>
     ${isSeen && html`<div class="journey"><p aria-hidden="true">${[...marks].map((mark) => html`<i>${mark}</i>`)}</p>
       <p aria-hidden="true">${["step-phone", "step-way", "step-bank"].map((step) => html`<span>${say(step)}</span>`)}</p></div>`}

@@ -3,6 +3,7 @@
 import { html, useState } from "/page/vendor/preact.js";
 import { markRead } from "/page/claims.js";
 import { Problem } from "/page/codes.js";
+import { offersAdvance } from "/page/cover.js";
 import { family, familyFeature } from "/page/family.js";
 import { NOTICES, billOf } from "/page/groups.js";
 import { atCounter, unanswered } from "/page/online.js";
@@ -92,6 +93,9 @@ function ofGuaranteed(payments, { currency }) {
   return [html`<${Card} key="guaranteed" mark="!" text=${say("guarantee-card", { sum: money(minor, currency), day: date(until) })} />`];
 }
 
+const ofAdvance = (cover, go) => (offersAdvance(cover) ? [html`<${Card} key="advance" mark=${html`<${Icon} name="shield" />`} text=${say("advance-offer")}>
+  <button class="or" onClick=${() => go("Advance")}>${say("look")}</button></${Card}>`] : []);
+
 /** Money from other banks that is not in the balance yet. */
 const ofPending = ({ interbank_pending_minor: minor, currency }) =>
   (minor ? [html`<${Card} key="pending" mark="◔" text=${say("interbank-pending", { sum: money(minor, currency) })} />`] : []);
@@ -117,7 +121,7 @@ export function Waiting(all) {
 }
 
 /** All of them, the most pressing first. */
-export function cards({ own, account, balance, payments, claims, list, requests, answered, freshness, isTill, go }) {
+export function cards({ own, account, balance, payments, claims, list, requests, answered, freshness, cover, isTill, go }) {
   const about = (payment) => ({ sum: money(payment.amount_minor, payment.currency), name: called(payment), day: payment.claim_until && lastDay(payment.claim_until) });
   const card = (text, button, open, mark) => (payment) => html`<${Card} key=${payment.id ?? payment.key ?? payment.ref} name=${called(payment)} mark=${mark} text=${say(text, about(payment))}>
     <button class="or" onClick=${() => open(payment)}>${say(button)}</button></${Card}>`;
@@ -143,5 +147,6 @@ export function cards({ own, account, balance, payments, claims, list, requests,
     ...(own ? ofVillage(own, go) : []),
     ...(isTill ? ofAlerts(freshness) : []),
     ...(account ? [...ofPending(account), ...recoveryCards(account, go)] : []),
+    ...(own?.frozen || balance.barred ? [] : ofAdvance(cover, go)),
   ];
 }
