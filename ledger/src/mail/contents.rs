@@ -71,7 +71,7 @@ impl Request {
 /// The bank's answer to a [`Request`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Answer {
-    /// The claim is paid, the complaint filed or the device frozen.
+    /// The claim is paid, the complaint filed, the device frozen or the consent recorded.
     Done,
     /// The device should repeat the request.
     Later,
@@ -123,21 +123,26 @@ pub fn short_id(id: &Hash) -> ShortId {
 /// A device's advance, and how much of the money in its grants is its owner's.
 ///
 /// The device may spend `own`, plus its guaranteed sales that are not named, less its payments from
-/// `undecided_from` on.
+/// `undecided_from` on and the named sales that it has refused.
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct AdvanceStatement {
     /// The most that the bank lends.
     pub offered: Amount,
     /// The owner's last decision that the bank has.
     pub consent: Consent,
-    /// The owner's money that the device may spend, in minor units. Negative if her payments have
-    /// reached the bank before her sales.
+    /// The owner's money in the account and the device's reserves, in minor units. Negative if her
+    /// payments have reached the bank before her sales.
     pub own: i64,
+    /// The most of `own` that the device may have in undecided payments: its offline limit, plus its
+    /// recently settled sales.
+    pub cap: Amount,
+    /// The serial number of the device's newest grant. A later one needs a new statement.
+    pub newest_grant: u16,
     /// The sequence number of the device's first entry that `own` does not reflect.
     pub undecided_from: u32,
     /// The time after which `named` is complete, in Unix seconds.
     pub named_after: u32,
-    /// The sales that `own` includes.
+    /// The sales and refunds that `own` includes.
     pub named: Vec<ShortId>,
 }
 

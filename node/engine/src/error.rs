@@ -201,7 +201,9 @@ pub enum RefundError {
         returned: Amount,
     },
     /// The owner has an advance, and the refund exceeds her own money and guaranteed sales.
-    #[error("you can refund at most {left} minor units until your bank has paid more of your sales")]
+    #[error(
+        "you can refund at most {left} minor units until your bank has paid more of your sales"
+    )]
     Funds {
         /// What she can spend.
         left: Amount,

@@ -4,28 +4,28 @@
 //! The reserve is then an ordinary one. The loan is a [debt](crate::debt::Cause::Advance) of the first
 //! rank, so settled sales and released reserves repay it in the same commit, in whatever order they
 //! come. It never exceeds the advance, which the guarantee pool backs.
+//!
+//! A loan leaves the account empty, so the bank also lends for the device's late payments, and for
+//! the refunds and returns of its sales.
+
+mod statement;
 
 use crate::bank::Bank;
 use crate::books::account::Account;
 use crate::debt::Cause;
 use crate::fact::{ADVANCE_LOAN, ADVANCE_TERMS};
-use crate::past::Topic;
 use crate::state::advances::{Loan, Terms};
 use crate::state::event::{Change, Event};
 use alloc::collections::BTreeMap;
-use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::cover::CoverTerms;
 use hundi_ledger::id::PublicKey;
-use hundi_ledger::mail::contents::short_id;
-use hundi_ledger::mail::{AdvanceStatement, Consent};
+use hundi_ledger::mail::Consent;
 use hundi_ledger::money::{Amount, Currency};
 
 /// How long a loan may exceed its device's reserves before it is overdue: the 30 days of the longest
 /// grant, and the 90 in which its sales can be claimed.
 pub const OVERDUE_SECONDS: u64 = (CoverTerms::ACCEPT_SECONDS + CoverTerms::PRESENT_SECONDS) as u64;
-/// The most events that a statement reads, and so the most sales that it names: 4 KiB.
-const STATEMENT_EVENTS_MAX: usize = 512;
 
 /// The bank's record of one device's advance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
@@ -36,13 +36,13 @@ pub struct Advance {
     pub offered: Amount,
     /// Whether staff chose that. Otherwise it follows the bank's default.
     pub is_custom: bool,
-    /// The owner's last decision.
+    /// The owner's last decision. Her consent ends with the offer.
     pub consent: Consent,
     /// What the bank has lent and not got back, whether it is spent or still in a reserve.
     pub lent: Amount,
     /// When the device's reserves were last seen to cover the loan, in Unix seconds.
     pub covered_at: u64,
-    /// The most that was ever both offered and agreed to.
+    /// The most that the loan can have been since the terms last changed.
     pub(crate) highest: Amount,
 }
 
@@ -79,21 +79,23 @@ impl Bank {
     }
 
     /// The amount by which renewal raises a device's limit at `now`. It is zero without a current
-    /// cover, and while the account has other debts, which the loan would delay.
+    /// cover, and while the account has any other debt, including another device's advance.
     pub fn advance_in_force(&self, device: &PublicKey, now: u32) -> Amount {
-        let in_force = || {
-            let (advance, author) = (self.advances().get(device)?, self.authors().get(device)?);
-            let terms = self.covers().get(device)?.terms;
-            let mut debts = self.debts_of(author.customer).filter(|it| it.is_collectable());
-            let is_clear = debts.all(|it| matches!(it.cause, Cause::Advance(_)));
-            (is_clear && now <= terms.accept_until).then(|| advance.agreed().min(terms.ceiling))
-        };
-        in_force().unwrap_or_default()
+        let terms = self.covers().get(device).map(|it| it.terms);
+        let current = terms.filter(|it| now <= it.accept_until);
+        current.map_or(Amount::ZERO, |it| self.credit_line(device).min(it.ceiling))
     }
 
-    /// What renewal may still lend for a device.
-    pub(crate) fn unused_advance(&self, device: &PublicKey, now: u32) -> Amount {
-        self.advance_in_force(device, now).sub(self.lent_to(device)).unwrap_or_default()
+    /// The amount up to which the bank now lends for a device. A loan would delay other creditors,
+    /// and two borrowing devices could each spend the same sale.
+    pub(crate) fn credit_line(&self, device: &PublicKey) -> Amount {
+        let line = || {
+            let (advance, author) = (self.advances().get(device)?, self.authors().get(device)?);
+            let mut debts = self.debts_of(author.customer).filter(|it| it.is_collectable());
+            let is_clear = debts.all(|it| it.cause == Cause::Advance(*device));
+            (is_clear && author.freeze.is_none()).then(|| advance.agreed())
+        };
+        line().unwrap_or_default()
     }
 
     /// What the bank has lent for a device and not got back.
@@ -117,52 +119,5 @@ impl Bank {
         let id = self.state.author_id(*device);
         let held = |serial: &_| self.books().held(Account::Reserve(id, *serial), author.currency);
         author.grants.keys().map(held).try_fold(Amount::ZERO, Amount::add).unwrap_or(Amount::MAX)
-    }
-
-    /// Drafts a device's statement, if it is offered an advance or owes one. `limit` is its offline
-    /// limit without the advance: beyond that, it may spend only the last month's sales.
-    pub fn draft_advance(
-        &self,
-        device: &PublicKey,
-        limit: Amount,
-        now: u32,
-    ) -> Option<AdvanceStatement> {
-        let advance = self.advances().get(device).filter(|it| !it.exposure().is_zero())?;
-        let author = self.authors().get(device)?;
-        let (account, topic) = (Account::Customer(author.customer), Topic::Customer(author.customer));
-        // A device that has never agreed spends as usual, and needs no names.
-        let most = if advance.consent.number == 0 { 0 } else { STATEMENT_EVENTS_MAX };
-        let events = self.past.about(&self.network.id(), &topic, u64::MAX, most);
-        let named_after = match events.last() {
-            _ if events.len() < most => 0,
-            oldest => oldest.map_or(now, |it| u32::try_from(it.at).unwrap_or(u32::MAX)),
-        };
-        let (mut named, mut recent) = (Vec::new(), 0);
-        for event in &events {
-            let is_recent = event.at.saturating_add(CoverTerms::ACCEPT_SECONDS.into()) >= now.into();
-            for transaction in &event.transactions {
-                let own = transaction.postings().iter().filter(|it| it.account == account);
-                let credited: i128 = own.map(|it| it.signed().max(0)).sum();
-                if let Some(entry) = event.entry_of(transaction).filter(|_| credited > 0) {
-                    named.push(short_id(&entry));
-                    let is_recall = transaction.postings().iter().any(
-                        |it| matches!(it.account, Account::Reserve(payer, _) if payer.key == *device),
-                    );
-                    recent += if is_recent && !is_recall { credited } else { 0 };
-                }
-            }
-        }
-        let minor = |amount: Amount| i128::from(amount.minor());
-        let held = minor(self.books().held(account, author.currency));
-        let owed = minor(advance.lent) + i128::from(self.owed_by(author.customer, author.currency));
-        let own = (held + minor(self.reserves_of(device)) - owed).min(minor(limit) + recent);
-        Some(AdvanceStatement {
-            offered: advance.offered,
-            consent: advance.consent,
-            own: i64::try_from(own).unwrap_or(i64::MIN),
-            undecided_from: author.undecided_from(),
-            named_after,
-            named,
-        })
     }
 }

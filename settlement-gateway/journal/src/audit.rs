@@ -2,6 +2,7 @@
 //! (invariants I3, I4, I5) from the stored events alone. It shares no code with the decision rules:
 //! it adds up postings, counts payments and verifies signatures itself.
 
+mod advances;
 mod debts;
 mod holds;
 mod lost_sales;
@@ -71,7 +72,8 @@ pub enum Finding {
     /// A reserve was not funded with its grant's limit.
     #[error("event {0}: the reserve of grant {2} of {1} was not funded with its limit")]
     Unfunded(u64, AuthorId, Serial),
-    /// An event broke a rule of holds (money in escrow), payouts or debts; the text describes the violation.
+    /// An event broke a rule of holds (money in escrow), payouts, advances or debts; the text
+    /// describes the violation.
     #[error("event {0}: {1}")]
     Hold(u64, &'static str),
 }
@@ -158,6 +160,7 @@ pub struct Auditor {
     holds: holds::Holds,
     debts: debts::Debts,
     payouts: payouts::Payouts,
+    advances: advances::Advances,
     lost_sales: lost_sales::LostSales,
     period: resume::Period,
     #[borsh(skip)]
@@ -193,6 +196,7 @@ impl Auditor {
             holds: holds::Holds::default(),
             debts: debts::Debts::default(),
             payouts: payouts::Payouts::default(),
+            advances: advances::Advances::default(),
             lost_sales: lost_sales::LostSales::default(),
             period: resume::Period::default(),
             findings: Vec::new(),
@@ -291,6 +295,7 @@ impl Auditor {
         self.findings.extend(self.holds.check(event, &self.balances));
         let broken = [
             self.payouts.check(event),
+            self.advances.check(event, &self.debts.owners),
             self.lost_sales.check(event),
             self.debts.check_other(event),
         ];

@@ -2,7 +2,8 @@
 //! ceiling, and takes over their [debts](crate::payout).
 //!
 //! The bank's worst case is the unused part of every ceiling, plus the payouts at risk, plus the
-//! grants' guarantees and the [advances](crate::advance). It never signs a cover that the guarantee pool does not back.
+//! grants' guarantees and the [advances](crate::advance). It never signs a cover that the guarantee
+//! pool does not back.
 
 use crate::bank::Bank;
 use crate::books::account::{Account, CustomerId};

@@ -15,8 +15,8 @@ use hundi_ledger::mail::{self, Answer, Dispatch, Envelope, Header, News, Notice,
 use hundi_ledger::record::item::Item;
 
 impl Bank {
-    /// Decides the claims, resubmitted payments and consents of a dispatch that `device` has signed. All other
-    /// requests are answered [`Answer::Later`], and so are the claims of a frozen device.
+    /// Decides the claims, resubmitted payments and consents of a dispatch that `device` has signed.
+    /// All other requests are answered [`Answer::Later`], and so are the claims of a frozen device.
     ///
     /// # Errors
     /// If the bank is halted or the device is unknown.

@@ -9,8 +9,11 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::mail::contents::short_id;
 use hundi_ledger::mail::{AdvanceStatement, Consent, Request};
 use hundi_ledger::money::Amount;
+use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::receipt::PayeeVerdict;
+use hundi_ledger::replica::{Replica, Shelf};
 use hundi_ledger::sort::OrderBy;
+use hundi_ledger::verdict::payer::grants_in_use;
 
 /// Key of the state row.
 pub(super) const ADVANCE_KEY: &[u8] = b"mail/advance";
@@ -24,13 +27,19 @@ pub(super) struct Stored {
 }
 
 impl Wallet {
-    /// Stores what the newest news says.
+    /// Stores what the newest news says. `restored_at` is when the bank was last restored.
     pub(super) fn read_statement(
         &mut self,
         step: &mut Step<'_>,
-        mut statement: Option<AdvanceStatement>,
-        is_agent: bool,
+        replica: &Replica,
+        (mut statement, is_agent): (Option<AdvanceStatement>, bool),
+        restored_at: u32,
     ) {
+        // A restore may have lost the advance, but earlier grants still hold its credit.
+        let grants = grants_in_use(replica, step, &self.log, step.now());
+        if statement.is_none() && grants.iter().any(|it| it.not_before < restored_at) {
+            statement = self.binding_statement().cloned();
+        }
         statement.iter_mut().for_each(|it| it.named.order_by(|id| *id));
         let stored = &mut self.advance;
         if (&stored.statement, stored.is_agent) != (&statement, is_agent) {
@@ -63,30 +72,40 @@ impl Wallet {
     }
 
     /// The most that the owner may spend, or `None` if her grants hold only her own money.
-    pub(super) fn own_and_takings(&self, now: u32) -> Option<Amount> {
+    pub(super) fn own_and_takings(&self, replica: &Replica, now: u32) -> Option<Amount> {
         let statement = self.binding_statement()?;
-        let minor = |record: &Record| i128::from(record.sum.minor());
-        let since = self.own_records().take_while(|it| it.sequence() >= statement.undecided_from);
-        let spent = since.filter(|it| it.party.is_some() && !it.is_recall() && !has_failed(it));
-        let takings = self.records.values().filter(|it| self.is_unstated_sale(it, statement, now));
-        let total = i128::from(statement.own) + takings.map(minor).sum::<i128>()
-            - spent.map(minor).sum::<i128>();
-        Some(Amount::new(u64::try_from(total).unwrap_or(0)).unwrap_or(Amount::MAX))
+        let now = now.max(replica.bank_time(self.keys.author.bank));
+        let (mut funds, mut room) = (i128::from(statement.own), i128::from(statement.cap.minor()));
+        for record in self.records.values() {
+            let minor = i128::from(record.sum.minor());
+            let is_named = || statement.named.binary_search(&short_id(&record.id)).is_ok();
+            if record.outgoing {
+                // A recall counts too, because its money is spent online.
+                if record.sequence() >= statement.undecided_from && may_cost(record) {
+                    funds -= minor;
+                    room -= if record.is_undecided() { minor } else { 0 };
+                }
+            } else if is_named() {
+                funds -= if record.is_refused() { minor } else { 0 };
+            } else if self.is_sure_sale(record, statement.named_after, now) {
+                (funds, room) = (funds + minor, room + minor);
+            }
+        }
+        Some(Amount::new(u64::try_from(funds.min(room)).unwrap_or(0)).unwrap_or(Amount::MAX))
     }
 
-    /// Whether the bank has paid or will pay a sale that the statement surely leaves out.
-    fn is_unstated_sale(&self, record: &Record, statement: &AdvanceStatement, now: u32) -> bool {
+    /// Whether an incoming entry is a sale after `since` that the bank has paid or will pay.
+    fn is_sure_sale(&self, record: &Record, since: u32, now: u32) -> bool {
         let is_guaranteed = || {
             self.guarantee(&record.id).is_some_and(|it| match it.status {
                 GuaranteeStatus::Open | GuaranteeStatus::Claiming => now <= it.present_by,
                 status => status == GuaranteeStatus::Paid,
             })
         };
-        (!record.outgoing && matches!(record.purpose, Purpose::Payment { .. }))
+        matches!(record.purpose, Purpose::Payment { .. })
             && record.author().bank == self.keys.author.bank
             && record.verdict == Some(PayeeVerdict::Accepted)
-            && record.first_at.min(record.signed.header.time) > statement.named_after
-            && statement.named.binary_search(&short_id(&record.id)).is_err()
+            && record.first_at.min(record.signed.header.time) > since
             && (record.state == PaymentState::Settled || is_guaranteed())
     }
 
@@ -94,6 +113,15 @@ impl Wallet {
     pub(super) fn expect_statement(&mut self) {
         if self.binding_statement().is_some() {
             (self.correspondence.is_news_due, self.correspondence.is_current) = (true, false);
+        }
+    }
+
+    /// Asks for a new statement if a grant is newer than the last. The account has changed since.
+    pub(super) fn check_statement(&mut self, replica: &Replica, shelf: &dyn Shelf) {
+        let Some(known) = self.binding_statement().map(|it| it.newest_grant) else { return };
+        let own = replica.author(&self.keys.author, shelf);
+        if own.and_then(|it| it.grants().next_back()).is_some_and(|it| it.serial.0 > known) {
+            self.expect_statement();
         }
     }
 
@@ -114,6 +142,9 @@ impl Wallet {
     }
 }
 
-fn has_failed(record: &Record) -> bool {
-    matches!(record.state, PaymentState::Refused | PaymentState::Rejected)
+/// Whether an outgoing entry moves money, unless the bank has rejected or returned it. A payee's
+/// refusal is not enough, because it can still submit the payment.
+fn may_cost(record: &Record) -> bool {
+    record.party.is_some()
+        && matches!(record.outcome, None | Some(Outcome::Settled | Outcome::Contested))
 }

@@ -256,7 +256,8 @@ impl Wallet {
         let header = envelope.header;
         let shared = self.shared.agree(&self.keys.sealing, &header.bank_sealing).ok();
         let notice: Option<Notice> = shared.and_then(|it| envelope.open(&self.network, &it));
-        let Some(Notice { time, restored_at, cover, answers, news, advance, is_agent }) = notice else {
+        let Some(Notice { time, restored_at, cover, answers, news, advance, is_agent }) = notice
+        else {
             return Vec::new();
         };
         let is_newest = header.rank() > self.correspondence.stored.rank;
@@ -271,7 +272,7 @@ impl Wallet {
             if let Some(news) = &news {
                 self.set_suspended(step, news.suspended_banks.iter().copied().collect());
                 news.lines.iter().for_each(|line| self.close_if_paid(step, replica, line));
-                self.read_statement(step, advance, is_agent);
+                self.read_statement(step, replica, (advance, is_agent), restored_at);
             }
             let Correspondence { stored, is_news_due, .. } = &mut self.correspondence;
             (stored.rank, stored.heard_at, *is_news_due) = (header.rank(), step.now(), false);

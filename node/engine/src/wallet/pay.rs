@@ -4,7 +4,7 @@
 use super::parts::{Sale, sum, total};
 use super::record::{Party, Record};
 use super::sign::Draft;
-use super::{PayError, Purpose, SignError, Wallet, WalletEffect};
+use super::{Balance, PayError, Purpose, SignError, Wallet, WalletEffect};
 use crate::step::Step;
 use alloc::vec::Vec;
 use hundi_ledger::body::{self, Part, Plaintext};
@@ -53,9 +53,10 @@ impl Wallet {
         if self.log.is_stopped() {
             return Err(SignError::Stopped.into());
         }
-        let is_barred = replica.is_proven(&me) || replica.is_frozen(&me);
-        if let Some(left) = self.own_and_takings(step.now()).filter(|it| amount > *it && !is_barred) {
-            return Err(PayError::Limit { left });
+        if self.own_and_takings(replica, step.now()).is_some_and(|most| amount > most) {
+            let Balance { barred, grants, .. } = self.balance(replica, step, step.now());
+            let left = sum(grants.iter().map(|it| it.left));
+            return Err(if barred { PayError::Barred } else { PayError::Limit { left } });
         }
         let parts = match payer::grant_for(replica, step, &self.log, amount, step.now()) {
             Ok(grant) if request.takes_parts() => self.use_remainder(step, replica, grant, amount),

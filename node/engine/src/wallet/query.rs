@@ -179,7 +179,7 @@ impl Wallet {
         let mut grants: Vec<GrantView> =
             grants.into_iter().map(|grant| self.grant_view(replica, grant, shelf)).collect();
         let unspent = parts::sum(grants.iter().map(|grant| grant.left));
-        let most = self.own_and_takings(now).map_or(unspent, |it| it.min(unspent));
+        let most = self.own_and_takings(replica, now).map_or(unspent, |it| it.min(unspent));
         let mut rest = most;
         for grant in &mut grants {
             (grant.left, grant.cap) = (grant.left.min(rest), grant.cap.min(most));

@@ -59,7 +59,7 @@ impl Wallet {
             return Err(RefundError::Sum { left });
         }
         // With an advance, a refund from the limit could spend credit that no sale repays.
-        let most = self.own_and_takings(step.now());
+        let most = self.own_and_takings(replica, step.now());
         if let Some(left) = most.filter(|it| sum.unwrap_or(left) > *it) {
             return Err(RefundError::Funds { left });
         }

@@ -27,6 +27,7 @@ impl Wallet {
     ) {
         if subject == Subject::Author(self.keys.author) {
             self.check_own_key(step, replica);
+            self.check_statement(replica, step);
             // A device that has just been enrolled can now write to its bank.
             self.correspondence.is_current &= self.mail().news_at > 0;
         }

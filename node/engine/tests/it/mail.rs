@@ -50,9 +50,9 @@ impl Desk {
         let notice = Notice {
             time: world.now(),
             restored_at: self.restored_at,
-            cover: Vec::new(),
             answers: requests.iter().map(|it| (it.id(), decide(it))).collect(),
             news: (page.header.page == 0).then_some(news),
+            ..Notice::default()
         };
         self.requests.extend(requests);
         world.bank.notice(page.header, key, &notice)

@@ -12,7 +12,7 @@ use hundi_ledger::id::{Hash, PublicKey};
 #[derive(Clone, Debug, Default, BorshSerialize, BorshDeserialize)]
 pub(super) struct Debts {
     is_active: bool,
-    owners: BTreeMap<PublicKey, CustomerId>,
+    pub(super) owners: BTreeMap<PublicKey, CustomerId>,
     collected: BTreeMap<Hash, Collected>,
     /// What is owed for each open receivable, in minor units.
     receivables: BTreeMap<Cause, i128>,

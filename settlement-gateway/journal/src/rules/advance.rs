@@ -1,5 +1,6 @@
 //! Offering, lending, collecting and writing off an [advance](crate::advance).
 
+use crate::advance::Advance;
 use crate::books::account::{Account, CustomerId};
 use crate::books::transaction::{Key, Side, Transaction};
 use crate::cover::ActionError;
@@ -8,7 +9,7 @@ use crate::fact::{ADVANCE_LOAN, ADVANCE_TERMS, ADVANCE_WRITE_OFF};
 use crate::state::advances::{Loan, Terms};
 use crate::work::Work;
 use alloc::vec::Vec;
-use hundi_ledger::id::PublicKey;
+use hundi_ledger::id::{AuthorId, PublicKey};
 use hundi_ledger::mail::Consent;
 use hundi_ledger::money::{Amount, Currency};
 
@@ -30,48 +31,74 @@ impl Work<'_> {
         }
         let counted = held.map_or(0, |it| it.exposure().minor());
         self.require_pool(currency, offered.minor().saturating_sub(counted))?;
-        let consent = held.map(|it| it.consent).unwrap_or_default();
-        let terms = Terms { device, currency, offered, is_custom, consent };
-        self.record_exported((ADVANCE_TERMS, None), &terms, None);
+        let mut consent = held.map(|it| it.consent).unwrap_or_default();
+        if offered.is_zero() {
+            // The device's statements end with the loan, so a later offer must not lend at once.
+            consent.up_to = Amount::ZERO;
+        }
+        let lent = self.bank.lent_to(&device);
+        self.record_terms(Terms { device, currency, offered, is_custom, consent, lent });
         Ok(())
+    }
+
+    fn record_terms(&mut self, terms: Terms) {
+        self.record_exported((ADVANCE_TERMS, None), &terms, None);
     }
 
     fn has_no_cover(&self, device: &PublicKey) -> bool {
         self.bank.covers().get(device).is_none_or(|it| it.promised.is_empty())
     }
 
+    /// Withdraws the offer to a device whose last cover has ended, which frees its part of the pool.
+    pub(crate) fn end_uncovered_advance(&mut self, device: PublicKey) {
+        let is_offered = self.bank.advances().get(&device).is_some_and(|it| !it.offered.is_zero());
+        if is_offered && self.has_no_cover(&device) {
+            // Withdrawing fails only for a device that a rebuild has not found.
+            _ = self.offer_advance(device, Amount::ZERO, false);
+        }
+    }
+
     /// Records the owner's decision, unless the bank has a later one. Returns false if the device was
     /// never offered an advance.
     pub(crate) fn consent_to_advance(&mut self, device: PublicKey, consent: Consent) -> bool {
         let Some(&held) = self.bank.advances().get(&device) else { return false };
+        let Advance { currency, offered, is_custom, lent, .. } = held;
         if consent.number > held.consent.number {
-            let (currency, offered, is_custom) = (held.currency, held.offered, held.is_custom);
-            let terms = Terms { device, currency, offered, is_custom, consent };
-            self.record_exported((ADVANCE_TERMS, None), &terms, None);
+            let consent = Consent { up_to: consent.up_to.min(offered), ..consent };
+            self.record_terms(Terms { device, currency, offered, is_custom, consent, lent });
         }
         true
     }
 
-    /// Lends the account what it lacks for a grant of `limit`, as far as the advance allows.
-    pub(crate) fn lend_for_grant(&mut self, device: PublicKey, limit: Amount) {
-        let Ok(author) = self.author(&device) else { return };
+    /// Lends a device's account what it lacks of `amount`, if the advance has room for all of that.
+    /// Returns whether it has lent. What the caller does not spend is collected again.
+    pub(crate) fn lend_lacking(&mut self, device: AuthorId, amount: Amount) -> bool {
+        let key = device.key;
+        let author = self.author(&key).ok().filter(|_| device == self.author_id(key));
+        let Some(author) = author else { return false };
         let held = self.state().books.held(Account::Customer(author.customer), author.currency);
-        let lacks = limit.sub(held).unwrap_or_default();
-        if lacks <= self.bank.unused_advance(&device, self.now_u32()) {
-            self.lend(device, lacks);
-        }
+        let lacks = amount.sub(held).unwrap_or_default();
+        let unused = self.bank.credit_line(&key).sub(self.bank.lent_to(&key)).unwrap_or_default();
+        lacks <= unused && self.lend(key, lacks)
     }
 
     /// Lends a rebuilt account up to `lacks` under its advances, and returns the total. A loan is
     /// what the account lacks, so it follows from the other postings and is not exported.
     pub(crate) fn lend_again(&mut self, of: (CustomerId, Currency), lacks: Amount) -> Amount {
         let keys = self.state().customers.get(&of.0).into_iter().flat_map(|it| &it.authors);
-        let unused = keys.filter_map(|key| {
+        let mut lenders = Vec::from_iter(keys.filter_map(|key| {
             let advance = self.bank.advances().get(key).filter(|it| it.currency == of.1)?;
-            Some((*key, advance.highest.sub(advance.lent).ok()?))
-        });
+            let newest = self.author(key).ok()?.spendable().next_back();
+            Some((
+                newest.map(|it| it.grant.not_before),
+                *key,
+                advance.highest.sub(advance.lent).ok()?,
+            ))
+        }));
+        // While one device borrows, the account has no money for another's grants.
+        lenders.sort_unstable();
         let mut rest = lacks;
-        for (device, unused) in Vec::from_iter(unused) {
+        for (_, device, unused) in lenders.into_iter().rev() {
             let amount = rest.min(unused);
             if self.lend(device, amount) {
                 rest = rest.sub(amount).unwrap_or_default();
@@ -91,7 +118,13 @@ impl Work<'_> {
     }
 
     /// Posts `amount` on the account's `side`, which leaves a loan of `lent`.
-    fn post_advance(&mut self, device: PublicKey, side: Side, amount: Amount, lent: Amount) -> bool {
+    fn post_advance(
+        &mut self,
+        device: PublicKey,
+        side: Side,
+        amount: Amount,
+        lent: Amount,
+    ) -> bool {
         let held = self.bank.advances().get(&device).copied();
         let Some((advance, customer)) = held.zip(self.author(&device).ok().map(|it| it.customer))
         else {
@@ -104,10 +137,11 @@ impl Work<'_> {
         let [from, to] = if side == Side::Credit { [loan, account] } else { [account, loan] };
         let key = Key::Operation(self.draw_reference(INSTALMENT));
         let transaction = Transaction::transfer(key, advance.currency, from, to, amount).ok();
-        let Some(transaction) = transaction.filter(|it| self.state().books.check(it).is_ok()) else {
+        let Some(transaction) = transaction.filter(|it| self.state().books.check(it).is_ok())
+        else {
             return false;
         };
-        // A new loan goes into a reserve, and so changes nothing about the cover of the whole.
+        // What is newly lent is not yet in its reserve, so only the earlier loan is compared.
         let is_covered = lent.min(advance.lent) <= self.bank.reserves_of(&device);
         let covered_at = if is_covered { self.now } else { advance.covered_at };
         self.record_derived(ADVANCE_LOAN, &Loan { device, lent, covered_at }, [transaction].into());
@@ -129,7 +163,8 @@ impl Work<'_> {
             return Err(ActionError::Pool(lacks.minor().into(), currency));
         }
         self.offer_advance(device, Amount::ZERO, true)?;
-        let postings = [(Side::Debit, Account::GuaranteePool, spent), (Side::Credit, account, spent)];
+        let postings =
+            [(Side::Debit, Account::GuaranteePool, spent), (Side::Credit, account, spent)];
         self.record_exported((ADVANCE_WRITE_OFF, None), &device, Some((currency, &postings)));
         self.repay_advance(device, spent);
         Ok(())

@@ -69,6 +69,7 @@ impl Work<'_> {
         let due = deadlines.take_while(|(until, _)| u64::from(*until) < time);
         for deadline in Vec::from_iter(due.take(EXPIRIES_PER_TICK_MAX)) {
             self.record_derived(COVER_EXPIRED, &deadline, Vec::new());
+            self.end_uncovered_advance(deadline.1);
         }
     }
 

@@ -284,7 +284,8 @@ impl Bank {
             return Renewal::Later;
         }
         let is_here = is_here || close.is_some();
-        let (live, budget) = (author.in_force(now).count(), self.budget(key, author, standing, now));
+        let (live, budget) =
+            (author.in_force(now).count(), self.budget(key, author, standing, now));
         if live >= HALVES {
             // Top up if the limit or the balance has grown since the last grant.
             let half = self.half(author, budget, now);
@@ -342,7 +343,13 @@ impl Bank {
             .is_some_and(|before| before.kind == Kind::GRANT_REQUEST && Some(before.time) == time)
     }
 
-    fn budget(&self, key: &PublicKey, author: &Author, settings: &RenewalSettings, now: u32) -> Budget {
+    fn budget(
+        &self,
+        key: &PublicKey,
+        author: &Author,
+        settings: &RenewalSettings,
+        now: u32,
+    ) -> Budget {
         let own = settings.in_force().minor();
         let room = settings.total_max.map_or(u64::MAX, |it| it.minor().saturating_sub(own));
         let advance = self.advance_in_force(key, now).minor().min(room);
@@ -391,7 +398,13 @@ impl Bank {
     /// Wallets apply a grant's cap to all parts together only if it is below the grant's limit. So a
     /// grant is either larger than the maximum, or so small that it cannot exceed the maximum
     /// together with the other small ones.
-    fn capped_half(&self, author: &Author, budget: Budget, payment_max: Amount, now: u32) -> Amount {
+    fn capped_half(
+        &self,
+        author: &Author,
+        budget: Budget,
+        payment_max: Amount,
+        now: u32,
+    ) -> Amount {
         let (size, most) = (self.next_half(author, budget, now), payment_max.minor());
         if size > payment_max || size.is_zero() {
             return size;
@@ -473,7 +486,7 @@ impl Work<'_> {
                 expiry_seconds: if is_extended { extended } else { ordinary },
                 ..standing.stretch.terms(limit, self.bank.penalty)
             };
-            self.lend_for_grant(*key, limit);
+            self.lend_lacking(self.author_id(*key), limit);
             if self.issue_grant(*key, terms).is_err() {
                 // The bank has no sealing key. A later renewal retries.
                 return;

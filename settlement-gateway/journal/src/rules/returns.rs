@@ -54,6 +54,10 @@ impl Work<'_> {
             return self.end_return(id);
         }
         let held = self.refusal_hold(&id, &payee);
+        if way_back.is_some() && !entry.return_due && !is_cleared && held.is_none() {
+            // The sale may have repaid its payee's advance.
+            self.lend_lacking(payee, left);
+        }
         let is_funded = way_back.as_ref().is_none_or(|it| self.state().books.check(it).is_ok())
             || self.can_return(&id, left);
         if is_funded && !is_cleared && held.is_none() {

@@ -210,7 +210,8 @@ impl Work<'_> {
         let held = self.state().authors.get(author)?;
         let free = self.state().books.held(Account::Customer(held.customer), held.currency);
         let has_more = held.spendable().any(|grant| !self.reserve(author, grant).is_zero());
-        (free.is_zero() && !has_more).then_some(Outcome::RejectedUncovered)
+        let may_borrow = !self.bank.advance_in_force(author, self.now_u32()).is_zero();
+        (free.is_zero() && !has_more && !may_borrow).then_some(Outcome::RejectedUncovered)
     }
 
     /// Decrypts a grant request into a notification for the bank's limit policy.

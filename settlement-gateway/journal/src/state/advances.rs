@@ -20,6 +20,8 @@ pub(crate) struct Terms {
     pub(crate) offered: Amount,
     pub(crate) is_custom: bool,
     pub(crate) consent: Consent,
+    /// The loan at that time, which may exceed the new terms. It bounds the one that a rebuild derives.
+    pub(crate) lent: Amount,
 }
 
 /// The data of a [`fact::ADVANCE_LOAN`](crate::fact::ADVANCE_LOAN): the loan after the event.
@@ -43,24 +45,21 @@ impl Advances {
     }
 
     fn store(&mut self, device: PublicKey, advance: Advance) {
-        let before = self.by_device.insert(device, advance).map_or(Amount::ZERO, |it| it.exposure());
+        let before =
+            self.by_device.insert(device, advance).map_or(Amount::ZERO, |it| it.exposure());
         *self.exposures.entry(advance.currency).or_default() +=
             i128::from(advance.exposure().minor()) - i128::from(before.minor());
     }
 
     pub(super) fn set_terms(&mut self, terms: Terms) {
-        let Terms { device, currency, offered, is_custom, consent } = terms;
-        let (lent, covered_at, highest) = (self.by_device.get(&device))
-            .map_or_else(Default::default, |it| (it.lent, it.covered_at, it.highest));
-        let highest = highest.max(offered.min(consent.up_to));
-        self.store(device, Advance { currency, offered, is_custom, consent, lent, covered_at, highest });
-    }
-
-    /// Withdraws the offer to a device whose cover has ended, which frees its part of the pool.
-    pub(super) fn end(&mut self, device: PublicKey) {
-        if let Some(advance) = self.by_device.get(&device).copied() {
-            self.store(device, Advance { offered: Amount::ZERO, is_custom: false, ..advance });
-        }
+        let Terms { device, currency, offered, is_custom, consent, .. } = terms;
+        let held = self.by_device.get(&device);
+        let (lent, covered_at) = held.map_or_else(Default::default, |it| (it.lent, it.covered_at));
+        let highest = terms.lent.max(offered.min(consent.up_to));
+        self.store(
+            device,
+            Advance { currency, offered, is_custom, consent, lent, covered_at, highest },
+        );
     }
 }
 

@@ -278,12 +278,8 @@ impl State {
             }
             return Ok(());
         }
-        if let Some(deadline @ (_, device)) = fact.read(fact::COVER_EXPIRED) {
-            self.covers.expire(deadline)?;
-            if self.covers.by_device.get(&device).is_some_and(|it| it.promised.is_empty()) {
-                self.advances.end(device);
-            }
-            return Ok(());
+        if let Some(deadline) = fact.read(fact::COVER_EXPIRED) {
+            return self.covers.expire(deadline);
         }
         if let Some(loan) = fact.read(fact::ADVANCE_LOAN) {
             return self.note_loan(event, loan);

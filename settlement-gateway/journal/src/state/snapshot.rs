@@ -32,7 +32,8 @@ impl State {
         // Unlike a record, a snapshot is never hashed, so its encoding need not be proved canonical.
         let (debts, gaps, covers, liability, lost_sales, advances, holds, state) =
             borsh::from_slice(rest).ok()?;
-        let mut state = Self { holds, debts, gaps, covers, liability, lost_sales, advances, ..state };
+        let mut state =
+            Self { holds, debts, gaps, covers, liability, lost_sales, advances, ..state };
         state.holds.format = format;
         Some(state)
     }

@@ -130,9 +130,16 @@ impl Work<'_> {
         }
         let rank = Cause::UnpaidSale(debt.entry).rank();
         let is_first = self.collectable(debt.debtor).all(|it| it.cause.rank() != rank);
-        if !(debt.held.is_none() && is_first && self.settle_debt(&debt)) {
+        let is_due = debt.held.is_none() && is_first;
+        if !(is_due && (self.settle_debt(&debt) || self.settle_from_advance(&debt))) {
             self.open_debt(&debt);
         }
+    }
+
+    /// Settles a late entry with its payer's advance, whose loan the released reserve had repaid.
+    fn settle_from_advance(&mut self, debt: &UnpaidEntry) -> bool {
+        let payer = self.entry(&debt.entry).map(|it| it.header.header.author);
+        payer.is_some_and(|it| self.lend_lacking(it, debt.outstanding())) && self.settle_debt(debt)
     }
 
     /// The outcome of a debt that staff deny.

@@ -37,8 +37,12 @@ impl Work<'_> {
         }
     }
 
-    /// Pays a refund from its author's online balance. Returns false if that is short.
+    /// Pays a refund from its author's online balance and advance. Returns false if they are short.
     pub(crate) fn refund_from_balance(&mut self, id: Hash) -> bool {
+        let refund = self.entry(&id).map(|it| (it.header.header.author, it.opened));
+        if let Some((author, Some(EntryContent::Refund { sum, .. }))) = refund {
+            self.lend_lacking(author, sum);
+        }
         let Some((transaction, sum)) = self.draft_refund(id) else { return false };
         let change = Change::Decided { entry: id, outcome: Outcome::Settled, paid: Amount::ZERO };
         self.record(change, [transaction].into());
