@@ -114,10 +114,14 @@ impl Bank {
         self.advances().get(device).is_some_and(is_old) && !self.advance_spent(device).is_zero()
     }
 
+    /// A device's reserves, less what they keep for settled entries that a restore has lost.
     pub(crate) fn reserves_of(&self, device: &PublicKey) -> Amount {
         let Some(author) = self.authors().get(device) else { return Amount::ZERO };
         let id = self.state.author_id(*device);
-        let held = |serial: &_| self.books().held(Account::Reserve(id, *serial), author.currency);
-        author.grants.keys().map(held).try_fold(Amount::ZERO, Amount::add).unwrap_or(Amount::MAX)
+        let mut free = author.grants.iter().map(|(serial, grant)| {
+            let held = self.books().held(Account::Reserve(id, *serial), author.currency);
+            held.sub(grant.missing).unwrap_or_default()
+        });
+        free.try_fold(Amount::ZERO, Amount::add).unwrap_or(Amount::MAX)
     }
 }
