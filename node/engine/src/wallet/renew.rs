@@ -82,9 +82,6 @@ impl Wallet {
                 && record.is_undecided()
                 && record.claim_until >= replica.bank_time(me.bank)
         };
-        // Do not renew while offline funds are being moved back to the account. A new grant would
-        // reserve that money again before it could pay the order that it was released for.
-        let waits = |record: &Record| asks(record) || record.is_pending_recall();
         if barred || !self.may_sign() {
             return None;
         }
@@ -95,13 +92,20 @@ impl Wallet {
         {
             return Some(Renewal::Next(grant));
         }
-        if self.open_records().any(waits) {
-            return None;
-        }
         let mut grants = open_grants(replica, step, &self.log);
         grants.retain(|grant| !grant.is_bearer());
         let last_half = grants.iter().rposition(|grant| grant.is_half())?;
         let (older, newest) = (&grants[..last_half], grants[last_half]);
+        // The bank may top a limit up with a half that no request has asked for. If a courier's
+        // answer to an earlier request were awaited, that half could expire before the next arrives.
+        let lead = self.correspondence.lead_seconds();
+        let is_overtaken =
+            |record: &Record| lead > 0 && record.signed.header.serial < newest.serial;
+        // Do not renew while offline funds are being moved back to the account. A new grant would
+        // reserve that money again before it could pay the order that it was released for.
+        if self.open_records().any(|it| asks(it) && !is_overtaken(it) || it.is_pending_recall()) {
+            return None;
+        }
         let ended = self.ended_by_owner().is_some_and(|close| newest.first_sequence <= close);
         if ended || clock > newest.expiry && self.has_recent_request(clock) {
             return None;
@@ -114,7 +118,6 @@ impl Wallet {
             return Some(Renewal::Restart(grant()));
         }
         let age = clock.saturating_sub(newest.not_before);
-        let lead = self.correspondence.lead_seconds();
         let is_due = older.is_none_or(|older| match contact {
             Contact::Gateway { has_village } => {
                 // A phone that has joined a village does not wait for its longer halves. The bank
