@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, missing_docs, unreachable_pub)]
 
 mod acceptance;
+mod advance;
 mod alerts;
 mod archive;
 mod archive_node;
