@@ -9,15 +9,16 @@
 //! - [`world`] defines the state transitions, and [`properties`] what must hold.
 //! - [`bug`] lists deliberate bugs, which show that each property can fail.
 //!
-//! Five further models cover renewal of offline limits ([`limits`]), a double spender that renews
-//! its limit ([`market`]), shop cover ([`cover`]), shared bills in escrow ([`holds`]), and replication
-//! between villages ([`villages`]).
+//! Six further models cover renewal of offline limits ([`limits`]), a double spender that renews
+//! its limit ([`market`]), shop cover ([`cover`]), advances ([`advance`]), shared bills in escrow
+//! ([`holds`]), and replication between villages ([`villages`]).
 //!
 //! This crate imports no other hundi crate, so that it can disagree with the real journal. It
 //! follows the design, and follows the journal where the design is silent (a double spend detected
 //! too late, a reopened review). A test compares both in every reachable journal state.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+pub mod advance;
 pub mod book;
 pub mod bug;
 pub mod cast;

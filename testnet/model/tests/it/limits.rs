@@ -1,6 +1,7 @@
 //! Exhaustive checks of the renewal, market, escrow and village models, with a counterexample for
 //! every injected bug.
 
+use hundi_model::advance::{self, Advance};
 use hundi_model::cover::{self, Cover};
 use hundi_model::holds::format2::{self, JournalHolds};
 use hundi_model::holds::{self, Holds};
@@ -119,5 +120,20 @@ fn guaranteed_sales_are_paid_once_within_the_worst_case() {
         (cover::Bug::RebuildForgetsPayouts, cover::ONCE),
     ] {
         assert_violates(Cover { bug: Some(bug) }, law);
+    }
+}
+
+#[test]
+fn takings_circulate_without_honest_loss_within_the_worst_case() {
+    assert_all_properties(Advance::default());
+    for (bug, law) in [
+        (advance::Bug::LendsUnbooked, advance::CONSERVED),
+        (advance::Bug::RenewalRefills, advance::BOUNDED),
+        (advance::Bug::ReportsOnlyCeilings, advance::BOUNDED),
+        (advance::Bug::StatesLoanAsOwn, advance::NO_LOSS),
+        (advance::Bug::CountsNamedSales, advance::NO_LOSS),
+        (advance::Bug::CountsUnguaranteed, advance::NO_LOSS),
+    ] {
+        assert_violates(Advance { bug: Some(bug) }, law);
     }
 }
