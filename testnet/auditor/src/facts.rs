@@ -85,6 +85,30 @@ pub struct Facts {
     pub moments: Vec<Moment>,
     /// Each phone's last visit to its bank, after all trade has ended.
     pub visits: Vec<Visit>,
+    /// The advances that staff offered, in order.
+    pub offers: Vec<AdvanceLimit>,
+    /// The advances that owners agreed to, in order.
+    pub consents: Vec<AdvanceLimit>,
+}
+
+/// The amount up to which one side allows a device to borrow.
+#[derive(Clone, Debug)]
+pub struct AdvanceLimit {
+    /// The device's key.
+    pub author: Author,
+    /// Position of the decision in the run's event order.
+    pub step: u64,
+    /// The amount, in minor units.
+    pub amount: u64,
+}
+
+/// A bank's report of the most that its covers, advances and guarantees can still cost it.
+#[derive(Clone, Debug)]
+pub struct WorstCase {
+    /// Position of the report in the run's event order.
+    pub step: u64,
+    /// The amount, in minor units.
+    pub amount: i128,
 }
 
 /// The records that a phone with a well-funded account holds at the end of a visit to its bank.
@@ -193,6 +217,8 @@ pub struct BankFacts {
     pub rulings: Vec<Ruling>,
     /// The debts that the bank reports, in order. The last list is from the end of the run.
     pub debts: Vec<DebtList>,
+    /// The worst case that the bank reported after each promise, in order. Empty if not recorded.
+    pub worst_cases: Vec<WorstCase>,
     /// Each replacement of the journal by another copy. All other fields describe the last copy.
     pub restores: Vec<Restore>,
 }

@@ -1,6 +1,7 @@
 //! The invariant checks, one per file. Each inspects a run's observations independently and returns
 //! its violations. [`crate::run`] prepares the data that they share.
 
+pub(crate) mod advance;
 pub(crate) mod bank_records;
 pub(crate) mod bounds;
 pub(crate) mod conservation;

@@ -115,6 +115,7 @@ pub fn judge(facts: &Facts) -> Result<Vec<Broken>, Refused> {
         broken.extend(rules::late::check(&known, bank));
         broken.extend(rules::recovery::check(&known, bank));
         broken.extend(rules::solvency::check(bank));
+        broken.extend(rules::advance::check(facts, bank));
         broken.extend(rules::conservation::check(bank));
         broken.extend(rules::exactly_once::check(&known, bank));
         broken.extend(rules::evidence::check_frozen(&known, bank));

@@ -46,11 +46,14 @@ pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
 
 /// Checks that an entry's final outcome never changes. The one exception is from settled to
 /// returned, if the payee refused the payment, knew that the payer was frozen, or never enrolled.
+/// A rebuild repeats a replaced journal's return without the payee's receipt.
 fn check_outcome_stable(bank: &Bank<'_>, id: &[u8; 32], answers: &[&Answer]) -> Option<Broken> {
+    let is_repeat =
+        || bank.facts.lost_answers().any(|it| it.entry == *id && it.outcome == Some(RETURNED));
     let changed = answers.iter().zip(answers.iter().skip(1)).find(|(one, next)| {
         let returned = one.outcome == Some(SETTLED) && next.outcome == Some(RETURNED);
         (one.outcome, one.amount) != (next.outcome, next.amount)
-            && !(returned && (is_waived(bank, id) || !is_enrolled(bank, id)))
+            && !(returned && (is_waived(bank, id) || !is_enrolled(bank, id) || is_repeat()))
     })?;
     let what = format!("answered {:?}, later {:?}", changed.0.outcome, changed.1.outcome);
     Some(violation(Invariant::ExactlyOnce, what, &[*id]))

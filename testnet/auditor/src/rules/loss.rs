@@ -136,7 +136,9 @@ fn unfounded(bank: &Bank<'_>, decision: &Decision<'_>, answer: &Answer) -> Optio
         // A bearer grant pays only the first claim, so its other claims may be rejected
         // immediately.
         16 if grant.flags == 0 && decision.due == Expectation::Contested => {
-            answer.clock_s >= grant.claim_until || is_denied(bank, decision)
+            answer.clock_s >= grant.claim_until
+                || is_denied(bank, decision)
+                || decision.entry.header.spent_total > grant.limit
         }
         17 if grant.flags == 0 => is_denied(bank, decision),
         17 => decision.arrival.clock_s >= grant.claim_until,

@@ -1,6 +1,7 @@
 //! Tests of the run auditor. Each rule has a scenario that passes, and modifications that violate
 //! only that rule.
 
+mod advances;
 mod books;
 mod builders;
 mod contested;
