@@ -68,6 +68,7 @@ impl World {
             let held = books.books().held(Account::Customer(customer), currency).minor();
             if held > LEFT_MINOR_MAX {
                 let minor = held - self.ways_rng.below(LEFT_MINOR_MAX);
+                self.truth.emptied.insert(customer);
                 // Cannot fail: the amount is part of a balance.
                 _ = self.operate(bank, OperationKind::Withdraw(customer), minor);
             }

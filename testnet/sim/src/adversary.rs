@@ -11,6 +11,7 @@ mod flood;
 mod forge;
 mod insider;
 mod key_reuse;
+mod overdraw;
 mod payee;
 mod payer;
 mod relay;
@@ -25,6 +26,7 @@ use hundi_journal::input::Input;
 use hundi_ledger::request::PaymentRequest;
 use insider::TwoFacedBank;
 use key_reuse::{ClonedPhone, RestoredBackup};
+use overdraw::Overdrawer;
 use payee::{LateClaimer, RefuseThenSubmit};
 use payer::{Deviation, FaultyPayer};
 use relay::{LiarInSync, Replayer, SelectiveRelay, SilentPayee, StaleCheckpoint, Withholder};
@@ -90,11 +92,14 @@ pub enum Kind {
     /// Has its bank freeze many keys, so that the freeze records fill the phones with little
     /// storage.
     Crowder,
+    /// Spends its whole advance with a modified wallet, again after each renewal. Half of them then
+    /// double-spend on an accomplice, who claims under its cover.
+    Overdrawer,
 }
 
 impl Kind {
     /// All adversary kinds.
-    pub const ALL: [Self; 24] = [
+    pub const ALL: [Self; 25] = [
         Self::DoubleSpender,
         Self::ClonedPhone,
         Self::RestoredBackup,
@@ -119,13 +124,17 @@ impl Kind {
         Self::Sweeper,
         Self::Forker,
         Self::Crowder,
+        Self::Overdrawer,
     ];
 
     /// Returns the kinds from which a random scenario picks its adversaries. Excludes `Crowder`,
     /// which is too expensive, and kinds that use a separate PRNG stream to keep recorded seeds
     /// reproducible.
     pub fn of_the_mix() -> impl Iterator<Item = Self> {
-        let apart = |kind: &Self| *kind == Self::Crowder || Self::DRAWN_SEPARATELY.contains(kind);
+        let apart = |kind: &Self| {
+            matches!(kind, Self::Crowder | Self::Overdrawer)
+                || Self::DRAWN_SEPARATELY.contains(kind)
+        };
         Self::ALL.into_iter().filter(move |kind| !apart(kind))
     }
 
@@ -154,6 +163,7 @@ pub(super) enum Behaviour {
     Sweeper(Box<Sweeper>),
     Forker(Forker),
     Crowder(Crowder),
+    Overdrawer(Overdrawer),
 }
 
 impl Behaviour {
@@ -183,6 +193,7 @@ impl Behaviour {
             Kind::Sweeper => Self::Sweeper(Box::default()),
             Kind::Forker => Self::Forker(Forker::default()),
             Kind::Crowder => Self::Crowder(Crowder::default()),
+            Kind::Overdrawer => Self::Overdrawer(Overdrawer::default()),
         }
     }
 
@@ -207,6 +218,7 @@ impl Behaviour {
             Self::Sweeper(mind) => mind.tick(world, me),
             Self::Forker(mind) => mind.tick(world, me),
             Self::Crowder(mind) => mind.tick(world, me),
+            Self::Overdrawer(mind) => mind.tick(world, me),
             Self::LateClaimer(_)
             | Self::Withholder(_)
             | Self::StaleCheckpoint(_)

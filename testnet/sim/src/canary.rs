@@ -50,11 +50,13 @@ pub enum Bug {
     IgnoresOperationsFile,
     /// A lost sale that comes back is settled in full, although staff have paid it out.
     ForgetsPayOut,
+    /// An advance's statement counts the loan as the shop's own money.
+    ForgetsLoan,
 }
 
 impl Bug {
     /// All deliberate bugs.
-    pub const ALL: [Self; 17] = [
+    pub const ALL: [Self; 18] = [
         Self::SendsBeforePersist,
         Self::LyingDisk,
         Self::IgnoresReadErrors,
@@ -72,6 +74,7 @@ impl Bug {
         Self::ChangesAnswers,
         Self::IgnoresOperationsFile,
         Self::ForgetsPayOut,
+        Self::ForgetsLoan,
     ];
 
     /// Returns the invariant whose checker must detect this bug.
@@ -81,7 +84,7 @@ impl Bug {
             Self::LyingDisk | Self::IgnoresOperationsFile => Invariant::Durable,
             Self::IgnoresReadErrors | Self::LosesCheckpoints => Invariant::Convergence,
             Self::LosesProofs => Invariant::Evidence,
-            Self::LosesPayments => Invariant::NoLoss,
+            Self::LosesPayments | Self::ForgetsLoan => Invariant::NoLoss,
             Self::NeverDeletes => Invariant::Bounded,
             Self::PaysAboveLimit => Invariant::Solvency,
             Self::LosesPosting => Invariant::Conservation,

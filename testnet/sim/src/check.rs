@@ -2,6 +2,7 @@
 //! durable journal events. The others inspect the whole state periodically or at the end.
 //! [`GroundTruth`] holds the global knowledge that they check against.
 
+mod advance;
 mod contact;
 mod inspect;
 mod journal;
@@ -15,6 +16,7 @@ pub(super) use inspect::INSPECT_MS;
 use super::payments::PaymentLog;
 use super::world::World;
 use contact::{BankEvidence, Contacts};
+use hundi_journal::account::CustomerId;
 use hundi_journal::audit::Auditor;
 use hundi_journal::debt::Decision;
 use hundi_ledger::id::{AuthorId, BankNumber, Hash, NetworkId, Serial};
@@ -102,6 +104,8 @@ pub(super) struct GroundTruth {
     pub(super) compromised: BTreeSet<BankNumber>,
     /// Entries whose outcome was lost when a journal was replaced by an older or newer copy.
     pub(super) rolled_back: BTreeSet<Hash>,
+    /// Accounts whose owners withdrew money that their undecided payments needed.
+    pub(super) emptied: BTreeSet<CustomerId>,
     /// Completed syncs between phones and banks.
     pub(super) contacts: Contacts,
     /// Every spending grant that any bank has durably issued, including those lost in a restore.

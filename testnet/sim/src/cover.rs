@@ -30,7 +30,7 @@ const ROUNDS_MAX: u32 = 8;
 
 impl World {
     pub(super) fn has_cover(&self, node: u32) -> bool {
-        self.scenario.visits && !node.is_multiple_of(3)
+        self.scenario.visits && !node.is_multiple_of(3) || self.is_overdrawer(node)
     }
 
     /// Has the bank cover a phone, which fetches the cover at once.
@@ -41,6 +41,7 @@ impl World {
         let terms = CoverTerms::new(ceiling, None, now);
         let action = Action::SetCover { device: identity.author().key, terms, is_custom: true };
         self.call_bank(bank, |it, now, entropy, keys| it.act(now, entropy, action, keys));
+        self.record_worst_case(bank);
         self.present_claims(node, Vec::new(), &[]);
     }
 

@@ -269,6 +269,7 @@ impl World {
             ..GrantTerms::prefunded(limit)
         };
         self.send_to_bank(bank, Input::IssueGrant { author, terms });
+        self.record_worst_case(bank);
         let known = self.hosts[bank as usize].bank.as_ref()?.authors().get(&author)?;
         known.grants.keys().next_back().copied()
     }

@@ -8,6 +8,7 @@
 //! - `radio` and `movement` simulate the network, and `people` generates the workload.
 //! - [`fault`] and [`adversary`] inject failures and attacks, and `absence` long outages.
 //! - `cover` gives shops cover, and checks their guaranteed sales. `mail` answers dispatches.
+//! - `advance` lets shops spend those sales, and [`circulation`] measures what that is worth.
 //! - `village` plays months in a village that only a courier reaches.
 //! - `check` asserts safety at every step, and bounded liveness once faults have stopped.
 //! - `recorder` collects the trace that the independent auditor checks at the end.
@@ -16,10 +17,12 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod absence;
+mod advance;
 pub mod adversary;
 mod bank;
 pub mod canary;
 mod check;
+pub mod circulation;
 pub mod command;
 pub mod couriers;
 mod cover;
@@ -237,10 +240,11 @@ fn run_storm(world: &mut World) {
 /// Runs the final phases if `scenario.heals` is set: faults stop, phones sync with their banks, and
 /// claim deadlines expire. Then audits the run.
 fn run_final_phases(world: &mut World) -> Facts {
-    let acts: [fn(&mut World); 5] = [
+    let acts: [fn(&mut World); 6] = [
         World::run_calm,
         World::visit_banks,
         World::check_guarantees,
+        World::check_borrowers,
         World::regain_allowances,
         World::end_claims,
     ];

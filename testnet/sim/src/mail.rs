@@ -45,6 +45,8 @@ impl World {
             let lead_days = courier.map_or(0, |it| it.lead_days());
             let news = books.draft_news(&device.key).filter(|_| number == 0);
             notice.news = news.map(|news| News { lead_days, ..news });
+            notice.advance =
+                notice.news.as_ref().and_then(|_| self.draft_statement(bank, device, time));
         }
         host.keys.seal_notice(&network, &to, (number, (books.epoch(), self.now_ms())), &notice)
     }
@@ -59,7 +61,7 @@ impl World {
             Request::Claim { entry, receipt } | Request::Resubmit { entry, receipt } => {
                 vec![receipt.clone(), entry.clone()]
             }
-            Request::Complaint { .. } | Request::Lost(_) => Vec::new(),
+            Request::Complaint { .. } | Request::Lost(_) | Request::Advance(_) => Vec::new(),
         });
         let (items, key) = (Vec::from_iter(items.filter(|it| !it.is_empty())), from.device.key);
         let answers = self.decide_claims(bank, key, &items, |it, now, entropy, keys| {

@@ -54,6 +54,7 @@ impl World {
         if !self.node(node).device.is_up() || self.node(node).device.has_failed() {
             return;
         }
+        self.review_advance(node);
         match (self.people_rng.below(100), self.multi_grant_balance(node)) {
             (0..=5, _) => self.refund_random_payment(node),
             (6..=7, _) => self.command(node, Command::Close(ask::Close), PendingCommand::Other),
@@ -103,7 +104,7 @@ impl World {
         let minor = self.people_rng.between(1, REQUEST_MINOR_MAX);
         let all =
             self.multi_grant_balance(payer).filter(|_| minor.is_multiple_of(WHOLE_BALANCE_ONE_IN));
-        let amount = all.or(Amount::new(minor).ok());
+        let amount = all.or(self.all_takings(payer)).or(Amount::new(minor).ok());
         let command = Command::Request(ask::Request {
             currency: None,
             amount,

@@ -42,6 +42,10 @@ pub enum Purpose {
     Operator(u32),
     /// Whether phones are assigned to villages, which replicate only their own members' records.
     Villages,
+    /// Whether a run has advances, and for how many phones.
+    AdvancesMix,
+    /// The funds of shops with an advance, and the decisions of their owners and of staff.
+    Advances,
 }
 
 impl Purpose {
@@ -63,6 +67,8 @@ impl Purpose {
             Purpose::Cash(number) => (12, number),
             Purpose::Operator(number) => (13, number),
             Purpose::Villages => (16, 0),
+            Purpose::AdvancesMix => (17, 0),
+            Purpose::Advances => (18, 0),
         };
         let [a, b, c, d] = u32::to_le_bytes(number);
         [tag, a, b, c, d]

@@ -11,7 +11,7 @@ use super::Invariant;
 use super::world::World;
 pub(super) use bank::BankRecorder;
 pub(super) use bank::{answers, entry_item, outcomes};
-use hundi_auditor::facts::{Acceptance, Departure, Facts, ItemNumber, Signing, Stop};
+use hundi_auditor::facts::{Acceptance, AdvanceLimit, Departure, Facts, ItemNumber, Signing, Stop};
 use hundi_auditor::records::Author;
 use hundi_auditor::run::{Invariant as Audited, judge};
 use hundi_engine::Write;
@@ -163,6 +163,18 @@ impl Recorder {
             self.facts.acceptances.push(Acceptance { payee, entry: id.0, at_ms, amount: minor });
         }
         is_new
+    }
+
+    /// Records that staff have offered a device an advance.
+    pub(super) fn record_offer(&mut self, to: AuthorId, amount: u64) {
+        let step = self.next_step();
+        self.facts.offers.push(AdvanceLimit { author: author(to), step, amount });
+    }
+
+    /// Records that a device's owner has agreed to an advance.
+    pub(super) fn record_consent(&mut self, by: AuthorId, amount: u64) {
+        let step = self.next_step();
+        self.facts.consents.push(AdvanceLimit { author: author(by), step, amount });
     }
 
     /// Records that a device stopped signing after it received an unknown entry with its own key.

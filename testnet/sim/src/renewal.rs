@@ -35,7 +35,7 @@ impl World {
         let since = self.hosts[bank as usize].reinstated.get(&key).copied().unwrap_or(0);
         let standing =
             RenewalSettings { limit, asks: true, since, stretch, ..RenewalSettings::default() };
-        self.scenario.ways.has_standing(behind).then_some(standing)
+        (self.scenario.ways.has_standing(behind) || self.is_overdrawer(node)).then_some(standing)
     }
 
     /// Sets a phone's limit again, in case its owner has cancelled it.
@@ -60,7 +60,12 @@ impl World {
         let held = self.hosts[bank as usize].bank.as_ref();
         let due = held.map(|bank| bank.renewal(&author, &standing, is_here, now));
         if matches!(due, Some(Renewal::Due(_))) {
+            let before = self.worst_case_with_advances(bank);
             self.send_to_bank(bank, Input::Renew { author, standing, is_here });
+            if self.worst_case_with_advances(bank) > before {
+                let what = format!("a renewal for {author} raises the worst case");
+                self.report_violation(Invariant::Solvency, what);
+            }
             self.check_exposure(bank, author);
         }
         true
@@ -69,7 +74,11 @@ impl World {
     /// Renews the offline limits of all of the bank's phones that are due.
     pub(super) fn renew_all(&mut self, bank: u32) {
         let ways = &self.scenario.ways;
-        if ways.standing == 0 && ways.village.is_none() && ways.courier.is_none() {
+        if ways.standing == 0
+            && ways.village.is_none()
+            && ways.courier.is_none()
+            && !self.has_advances()
+        {
             return;
         }
         let number = self.hosts[bank as usize].number;
@@ -80,7 +89,7 @@ impl World {
     }
 
     /// Checks that the unspent amounts of the author's usable grants, according to the journal, add
-    /// up to at most the offline limit.
+    /// up to at most the offline limit and the agreed advance.
     fn check_exposure(&mut self, bank: u32, key: PublicKey) {
         let now = self.bank_now(bank);
         let Some(held) = &self.hosts[bank as usize].bank else { return };
@@ -95,8 +104,9 @@ impl World {
         });
         let left = live.map(|it| it.grant.limit.minor() - it.frontier_total.minor());
         let promised: u64 = left.sum();
-        if promised > LIMIT {
-            let what = format!("{key} may promise {promised} at a time, and {LIMIT} is its limit");
+        let limit = LIMIT + held.advances().get(&key).map_or(0, |it| it.agreed().minor());
+        if promised > limit {
+            let what = format!("{key} may promise {promised} at a time, and {limit} is its limit");
             self.report_violation(Invariant::Solvency, what);
         }
     }

@@ -30,6 +30,10 @@ pub struct Counters {
     pub guaranteed_sales: u64,
     /// Claims that banks paid under shops' cover.
     pub claims_paid: u64,
+    /// Payments that honest shops made beyond their own money, from guaranteed sales.
+    pub from_takings: u64,
+    /// Spent advances that banks wrote off, in minor units.
+    pub advances_lost: u64,
     /// In a village that is never online: the hours of all honest phones.
     pub phone_hours: u64,
     /// Those in which the phone could not pay, or a shop had no cover.
@@ -78,6 +82,8 @@ impl Counters {
         self.guaranteed += other.guaranteed;
         self.guaranteed_sales += other.guaranteed_sales;
         self.claims_paid += other.claims_paid;
+        self.from_takings += other.from_takings;
+        self.advances_lost += other.advances_lost;
         self.phone_hours += other.phone_hours;
         self.hours_unable += other.hours_unable;
         self.restored += other.restored;

@@ -104,6 +104,7 @@ impl Scenario {
         let recorded = fixed.parts.as_ref().is_some_and(|parts| parts.get("radio").is_some());
         if !recorded {
             scenario.add_random_extras(&mut derive_rng(seed, Purpose::WaysMix));
+            scenario.add_advances(&mut derive_rng(seed, Purpose::AdvancesMix));
         }
         let scenario = match &fixed.parts {
             Some(parts) => scenario.with_overrides(parts)?,
@@ -178,6 +179,15 @@ impl Scenario {
         self.ways.cash = rng.between(2, 20) as u32;
         if self.nodes <= 100 {
             self.ways.draw_absence(rng);
+        }
+    }
+
+    /// Gives shops advances in two small runs of five, and adds a modified wallet to half of those.
+    fn add_advances(&mut self, rng: &mut SeededRng) {
+        if self.nodes <= 100 && rng.percent(40) {
+            self.ways.advances = rng.between(2, self.nodes.max(2).into()) as u32;
+            let joins = rng.percent(50) && self.adversaries.len() < self.nodes as usize / 3;
+            self.adversaries.extend(joins.then_some(Adversary::Overdrawer));
         }
     }
 

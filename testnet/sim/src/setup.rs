@@ -1,6 +1,7 @@
 //! Setup phase of a run, without faults. It creates banks with certificates and funds, their
 //! gateways, and phones with an enrolled key and a spending grant each.
 
+use super::advance::ADVANCE;
 use super::adversary::Behaviour;
 use super::bank::BankHost;
 use super::canary::Bug;
@@ -68,6 +69,7 @@ impl World {
             radio: RadioState::new(derive_rng(seed, Purpose::Radio), movers),
             people_rng: derive_rng(seed, Purpose::People),
             ways_rng: derive_rng(seed, Purpose::Ways),
+            advance_rng: derive_rng(seed, Purpose::Advances),
             slept_ms: 0,
             disk_rngs: (0..count).map(|node| derive_rng(seed, Purpose::Disk(node))).collect(),
             fault_rngs: BTreeMap::new(),
@@ -205,7 +207,8 @@ impl World {
         let customer = self.nodes[node as usize].customer.context("a person has an account")?;
         let bank = node % u32::from(self.scenario.banks);
         self.send_to_bank(bank, Input::OpenCustomer { customer });
-        self.operate(bank, OperationKind::Fund(customer), 10 * LIMIT)?;
+        let funds = if self.has_advance(node) { self.draw_shop_funds(node) } else { 10 * LIMIT };
+        self.operate(bank, OperationKind::Fund(customer), funds)?;
         self.enrol(node)
     }
 
@@ -229,11 +232,14 @@ impl World {
         if self.has_cover(node) {
             self.give_cover(node, CEILING);
         }
+        if self.has_advance(node) {
+            self.offer_advance(node, ADVANCE);
+        }
         Ok(())
     }
 
     /// Gives a phone the certificates of all banks, and the records about its own key.
-    fn deliver_enrolment_records(&mut self, node: u32) {
+    pub(super) fn deliver_enrolment_records(&mut self, node: u32) {
         let me = self.nodes[node as usize].device.identity.map(|it| it.author());
         let mut items = Vec::new();
         for host in &self.hosts {
@@ -251,6 +257,10 @@ impl World {
             }
         }
         self.run_until(1_000);
+        let shops = self
+            .phones()
+            .filter(|it| self.has_advance(*it) && self.nodes[*it as usize].is_honest());
+        self.agree_at_branch(&Vec::from_iter(shops));
         self.phase = Phase::Storm;
         for node in 0..self.nodes.len() as u32 {
             let wait_ms = self.people_rng.between(0, STARTUP_SPREAD_MS);

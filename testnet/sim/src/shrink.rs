@@ -71,6 +71,7 @@ fn candidates(run: &Run) -> Vec<Scenario> {
     add(&|it| it.ways.small = 0);
     add(&|it| it.ways.steady_percent = 0);
     add(&|it| it.ways.cash = 0);
+    add(&|it| it.ways.advances = 0);
     for at in 0..scenario.adversaries.len() {
         add(&|it| {
             it.adversaries.remove(at);

@@ -52,11 +52,12 @@ pub(super) fn overrides(seed: u64, nodes: Option<u32>, weeks: u32) -> Fixed {
     let terms =
         Village { payments: OfflineAllowance::VILLAGE.payments, days: courier.rhythm().days() };
     let kind = if rng.percent(50) { "village" } else { "terms" };
+    let advances = if derive_rng(seed, Purpose::AdvancesMix).percent(50) { SHOPS.len() } else { 0 };
     let parts = json!({
         "nodes": nodes.unwrap_or(9).max(SHOPS[1]), "gateways": 1, "banks": 1, "minutes": 60,
         "scope_bits": 0, "heals": false, "visits": false, "faults": {}, "adversaries": [],
         "radio": { "villages": 1, "scan_s": 86_400, "loss_percent": 0 },
-        "ways": { kind: terms, "courier": courier },
+        "ways": { kind: terms, "courier": courier, "advances": advances },
     });
     Fixed { parts: Some(parts), ..Fixed::default() }
 }
@@ -74,6 +75,8 @@ enum Activity {
     Cheats,
     BacksUp,
     Restores,
+    /// A shop with an advance pays its supplier, who is the last villager.
+    Restocks(u32),
     Ends,
 }
 
@@ -124,9 +127,16 @@ impl Play<'_> {
         (world.hosts[0].file, world.hosts[0].keeps_time) = (Some(OperationsFile::default()), true);
         world.compare_with_file(BANK);
         world.run_for(60_000);
-        world.operate(BANK, OperationKind::Provision, 3 * CEILING)?;
+        world.operate(BANK, OperationKind::Provision, 5 * CEILING)?;
         SHOPS.into_iter().for_each(|shop| world.give_cover(shop, CEILING));
         world.shut_down(COPY);
+        if world.has_advances() {
+            for shop in SHOPS {
+                world.withdraw_all_but(shop, 0)?;
+                world.offer_advance(shop, LIMIT);
+            }
+            world.agree_at_branch(&SHOPS);
+        }
         for phone in world.phones().filter(|it| *it != COPY) {
             world.begin_uplink(phone, GATEWAY, 30);
         }
@@ -178,6 +188,11 @@ impl Play<'_> {
             let backup_ms = at_ms - rng.between(HOUR_MS, 9 * DAY_MS);
             plan.extend([(backup_ms, Activity::BacksUp), (at_ms, Activity::Restores)]);
         }
+        if self.world.has_advances() {
+            for day_ms in (DAY_MS..end_ms).step_by(5 * DAY_MS as usize) {
+                plan.extend(SHOPS.map(|shop| (day_ms + 21 * HOUR_MS, Activity::Restocks(shop))));
+            }
+        }
         plan
     }
 
@@ -189,6 +204,7 @@ impl Play<'_> {
             for &node in &self.villagers {
                 let at_ms = self.hours * HOUR_MS;
                 let is_unable = self.world.offered_at(node, at_ms) == 0
+                    && !self.has_spent_all(node, at_ms)
                     || SHOPS.contains(&node) && !self.has_cover(node, at_ms);
                 *self.unable.entry(node).or_default() += u64::from(is_unable);
             }
@@ -198,6 +214,16 @@ impl Play<'_> {
         if self.world.now_ms() / DAY_MS != day {
             self.world.send_to_bank(BANK, Input::Tick);
         }
+    }
+
+    /// Whether a shop has no money: its grants are in force, but hold only credit that no sale backs.
+    fn has_spent_all(&self, node: u32, at_ms: u64) -> bool {
+        let device = &self.world.nodes[node as usize].device;
+        let now = u32::try_from(device.clock.local_time_ms(at_ms) / 1000).unwrap_or(u32::MAX);
+        let balance = device.engine.as_ref().and_then(|it| it.balance(now, &device.disk));
+        balance.is_some_and(|it| {
+            !it.withheld.is_zero() && it.grants.iter().all(|it| it.left.is_zero())
+        })
     }
 
     fn has_cover(&self, shop: u32, at_ms: u64) -> bool {
@@ -252,6 +278,11 @@ impl Play<'_> {
                 self.world.run_for(1_000);
                 self.world.wait_for_operator(BANK);
             }
+            Activity::Restocks(shop) => {
+                let supplier = self.villagers.last().copied().filter(|it| *it != shop);
+                let price = self.world.offered(shop) * 3 / 4;
+                supplier.filter(|_| price > 0).into_iter().for_each(|it| self.buy(shop, it, price));
+            }
             Activity::Ends => {}
         }
         Ok(())
@@ -290,6 +321,7 @@ impl Play<'_> {
 
     fn judge(&mut self) -> Result<()> {
         let hours = self.hours;
+        self.world.check_borrowers();
         for (node, unable) in std::mem::take(&mut self.unable) {
             let key = self.world.node(node).device.identity.context("a phone has keys")?.author();
             if !self.world.is_honest_key(&key) {

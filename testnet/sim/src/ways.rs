@@ -58,6 +58,9 @@ pub struct Ways {
     /// Cash deposits per hour at each bank. If non-zero, half of the banks keep a second copy of
     /// them in an operations file.
     pub cash: u32,
+    /// Further phones with a self-renewing limit, of which the covered ones are offered an advance.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub advances: u32,
     /// If set, the first phone is a village hub (box), and all others are browser wallets with
     /// self-renewing limits. Only scripted experiments can link them.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -68,6 +71,10 @@ pub struct Ways {
     /// If set, the run is not random: the phones are never online, and a courier serves them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub courier: Option<Courier>,
+}
+
+fn is_zero(count: &u32) -> bool {
+    *count == 0
 }
 
 /// The courier of a village that is never online.
@@ -181,6 +188,7 @@ impl Ways {
     pub(super) fn has_standing(&self, behind: u32) -> bool {
         self.village.is_some()
             || self.courier.is_some()
+            || behind < self.advances
             || !behind.is_multiple_of(3) && behind * 2 / 3 < self.standing
     }
 

@@ -94,6 +94,7 @@ pub(super) struct World {
     pub(super) radio: RadioState,
     pub(super) people_rng: SeededRng,
     pub(super) ways_rng: SeededRng,
+    pub(super) advance_rng: SeededRng,
     /// Total idle time skipped, which does not count towards the scenario's duration.
     pub(super) slept_ms: u64,
     pub(super) disk_rngs: Vec<SeededRng>,

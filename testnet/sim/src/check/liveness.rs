@@ -422,6 +422,7 @@ impl World {
         }
         for bank in 0..self.hosts.len() as u32 {
             self.decide_held_debts(bank, true);
+            self.write_off_advances(bank);
             let told = self.hosts[bank as usize].sync();
             self.check_committed(bank, &told);
         }

@@ -55,6 +55,7 @@ impl World {
         if !self.nodes[node as usize].is_honest() {
             return;
         }
+        self.check_spending(node, &id);
         let device = &self.nodes[node as usize].device;
         let view = device.engine.as_ref().and_then(|engine| engine.payment(&id, &device.disk));
         let parts = view.map(|view| view.parts).filter(|parts| !parts.is_empty());

@@ -8,7 +8,7 @@ use super::super::world::World;
 use super::{ITEM_ENTRY, ITEM_PROOF, ITEM_RECEIPT, Recorder, author};
 use hundi_auditor::facts::{
     self, Account, Answer, Arrival, BankFacts, Debt, DebtList, Draw, Holder, Posting,
-    ReservePayOut, Restore, Ruling, Stop, Transaction,
+    ReservePayOut, Restore, Ruling, Stop, Transaction, WorstCase,
 };
 use hundi_journal::account::{Account as Booked, CustomerId, Party};
 use hundi_journal::bank::Bank;
@@ -323,6 +323,14 @@ impl BankRecorder {
 }
 
 impl World {
+    /// Records the worst case that a bank reports after a promise, if the run has advances.
+    pub(in super::super) fn record_worst_case(&mut self, bank: u32) {
+        if let Some(amount) = self.worst_case_with_advances(bank) {
+            let report = WorstCase { step: self.recorder.next_step(), amount };
+            self.recorder.banks[bank as usize].facts.worst_cases.push(report);
+        }
+    }
+
     /// Records a bank's open debts. It must have no pending writes.
     pub(in super::super) fn record_debts(&mut self, bank: u32) {
         let Some(books) = &self.hosts[bank as usize].bank else { return };

@@ -207,6 +207,20 @@ fn colluding_double_spenders_cannot_exceed_bank_compensation_limit() {
     assert!(run_seeds(4, &parts).guaranteed > 0);
 }
 
+#[test]
+#[ignore = "long: simulated mornings"]
+fn shops_spend_their_takings_and_only_modified_wallets_cost_the_bank() {
+    let mut parts = json!({
+        "nodes": 9, "gateways": 1, "banks": 1, "minutes": 45, "payments_per_hour": 20,
+        "adversaries": [], "faults": { "crash": 3 }, "ways": { "advances": 9 },
+    });
+    let honest = run_seeds(4, &parts);
+    assert!(honest.from_takings > 0 && honest.advances_lost == 0, "{honest:?}");
+    parts["adversaries"] = json!(["overdrawer", "overdrawer"]);
+    let robbed = run_seeds(4, &parts);
+    assert!(robbed.advances_lost > 0 && robbed.claims_paid > 0, "{robbed:?}");
+}
+
 /// Runs seeds with an injected bug, and returns the first invariant that fails.
 fn catch(bug: Bug) -> Invariant {
     if bug == Bug::ForgetsPayOut {
@@ -229,10 +243,11 @@ fn catch(bug: Bug) -> Invariant {
         _ => json!(["certified-flooder", "double-spender"]),
     };
     let online = if bug == Bug::HidesPayments { 4 } else { 0 };
+    let advances = if bug == Bug::ForgetsLoan { 7 } else { 0 };
     let cash = if bug == Bug::IgnoresOperationsFile { 12 } else { 0 };
     let parts = json!({
         "nodes": 9, "gateways": 1, "banks": 1, "minutes": 40, "faults": faults,
-        "adversaries": adversaries, "visits": online > 0, "ways": { "online": online, "cash": cash },
+        "adversaries": adversaries, "visits": online + advances > 0, "ways": { "online": online, "cash": cash, "advances": advances },
     });
     for seed in 1..=40 {
         let run = run(seed, &scenario(seed, parts.clone()), Some(bug)).unwrap();
