@@ -1,9 +1,10 @@
 //! The `limits` command: tabulates the simulator's experiments on hours without an offline limit,
-//! and on what double spenders gain.
+//! on what double spenders gain, and on trade without a courier.
 
 use crate::town::process::check_interrupted;
 use crate::town::report::{Report, Table};
 use anyhow::Result;
+use hundi_sim::circulation::{self, Setting};
 use hundi_sim::exposure::{self, Contact};
 use hundi_sim::limits::{self, Hours, LIVES};
 use hundi_sim::losses::{self, Market};
@@ -35,11 +36,12 @@ pub fn weeks(seeds: u64) -> Result<Report> {
     }
     let (exposure_table, exposure) = measure_exposure()?;
     let (loss_table, losses) = measure_losses()?;
+    let (trade_table, trade) = measure_trade()?;
     let elapsed_ms = u64::try_from(start.elapsed().as_millis())?;
-    let facts = json!({ "lives": lives, "exposure": exposure, "losses": losses });
+    let facts = json!({ "lives": lives, "exposure": exposure, "losses": losses, "trade": trade });
     Ok(Report {
         facts,
-        tables: vec![table, exposure_table, loss_table],
+        tables: vec![table, exposure_table, loss_table, trade_table],
         elapsed_ms,
         ..Report::default()
     })
@@ -86,6 +88,32 @@ fn measure_losses() -> Result<(Table, Vec<Value>)> {
             ]);
             rows.push(json!({ "market": market, "losses": lost }));
         }
+    }
+    Ok((table, rows))
+}
+
+fn measure_trade() -> Result<(Table, Vec<Value>)> {
+    let columns =
+        ["shops", "households", "wanted", "% made", "% if a courier is due", "worst case"];
+    let title = "Purchases in 30 days without a courier, by advance in limits";
+    let (mut table, mut rows) = (Table::new(title, &columns), Vec::new());
+    for (shops, households) in [(0, 0), (1, 0), (3, 0), (3, 1)] {
+        check_interrupted()?;
+        let run =
+            |expects_courier| circulation::run(1, Setting { shops, households, expects_courier });
+        let (alone, waiting) = (run(false)?, run(true)?);
+        let [made, made_waiting] = [alone, waiting].map(|it| 100 * it.made / it.wanted.max(1));
+        table = table.row(&[
+            &shops,
+            &households,
+            &alone.wanted,
+            &made,
+            &made_waiting,
+            &alone.worst_case,
+        ]);
+        rows.push(json!({
+            "shops": shops, "households": households, "no_courier": alone, "courier_due": waiting,
+        }));
     }
     Ok((table, rows))
 }
