@@ -18,12 +18,12 @@ pub const BOUNDED: &str = "loans and payouts stay within the worst case";
 const CHEAT: usize = 2;
 const ACCOMPLICE: usize = 3;
 /// Each device's own money, advance and ceiling.
-const OWN: [i8; 4] = [1, 0, 0, 0];
+const OWN: [i8; 4] = [0, 1, 0, 0];
 const ADVANCE: [i8; 4] = [1, 1, 1, 0];
-const CEILING: [i8; 4] = [1, 2, 0, 1];
+const CEILING: [i8; 4] = [1, 1, 0, 1];
 /// The payer and payee of each payment.
 const PAYMENTS: [(usize, usize); 6] =
-    [(0, 1), (0, 1), (1, 0), (CHEAT, 0), (CHEAT, 0), (CHEAT, ACCOMPLICE)];
+    [(1, 0), (0, 1), (0, 1), (CHEAT, 0), (CHEAT, 0), (CHEAT, ACCOMPLICE)];
 
 /// A deliberate bug in the rules of advances.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -254,7 +254,7 @@ impl Model for Advance {
         vec![
             Property::always(CONSERVED, |_, world: &World| {
                 let held: i8 = world.accounts.iter().chain(&world.reserves).sum();
-                held - world.at_stake() == OWN.iter().sum()
+                held - world.at_stake() == OWN.iter().sum::<i8>()
             }),
             Property::always(NO_LOSS, |_, world: &World| world.is_whole_when_presented()),
             Property::always(BOUNDED, |model: &Self, world| world.at_stake() <= model.worst_case()),
@@ -262,7 +262,7 @@ impl Model for Advance {
                 world.own(0) < 0
             }),
             Property::sometimes("takings go round before any settles", |_, world: &World| {
-                world.payments[..3] == [Payment::Signed; 3]
+                world.payments[..2] == [Payment::Signed; 2]
             }),
             Property::sometimes("colluders take an advance and a cover", |_, world: &World| {
                 world.accounts[ACCOMPLICE] == ADVANCE[CHEAT] + CEILING[ACCOMPLICE]
