@@ -253,8 +253,9 @@ fn write_off_pays_only_the_spent_part_and_ends_the_offer() {
 
 #[test]
 fn rebuild_from_any_backup_finds_the_loan_again() {
+    type Step = fn(&mut Trade);
     let mut it = Trade::new();
-    let steps: [(fn(&mut Trade), usize); 7] = [
+    let steps: [(Step, usize); 7] = [
         (|_| (), 0),
         (Trade::submit_supplies, 2),
         (|it| it.world.fund(customer(2), 10), 2),
@@ -263,7 +264,7 @@ fn rebuild_from_any_backup_finds_the_loan_again() {
         (Trade::submit_sale, 3),
         (|it| it.world.renew_for(&it.shop, standing()), 3),
     ];
-    let made = [&it.supplies[..], &[it.sale.clone()]].concat();
+    let made = [&it.supplies[..], std::slice::from_ref(&it.sale)].concat();
     let mut backups = vec![0, it.world.events.len()];
     for (step, submitted) in steps {
         step(&mut it);
