@@ -2,6 +2,7 @@
 
 pub(crate) mod account_arg;
 mod accounts;
+mod agents;
 mod backup;
 mod books;
 mod cases;
@@ -260,8 +261,10 @@ enum Command {
     Case(cases::CaseCommand),
     /// List unpaid offline sales, and pay, charge, deny or write them off.
     Debts(debts::DebtsCommand),
-    /// Set a shop's cover for offline sales, or show the bank's worst case.
+    /// Set a shop's cover and advance, or show the bank's worst case.
     Cover(covers::CoverArgs),
+    /// List village agents, with their cash and balances.
+    Agents,
     /// Clear and settle with other banks and shards.
     #[command(subcommand)]
     Clearing(clearings::ClearingCommand),
@@ -455,6 +458,7 @@ fn with_client(home: &Home, client: &Client, command: Command) -> Result<Report,
         Command::Payment { id } => payment::show(client, &id),
         Command::Case(command) => cases::execute(client, command),
         Command::Cover(args) => covers::execute(client, &args),
+        Command::Agents => agents::list(client),
         Command::Debts(command) => debts::execute(client, command),
         Command::Clearing(command) => clearings::execute(client, command),
         Command::Records { file } => books::records(client, &file),

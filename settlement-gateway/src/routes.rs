@@ -19,7 +19,7 @@ use hundi_gateway_payments::accounts::{
     balance_history, day_close, debts, manage, receipts, tills, trial_balance,
 };
 use hundi_gateway_payments::offline::{
-    clearing, covers, double_spends, exposure, grants, imports, integrity, late_payments,
+    agents, clearing, covers, double_spends, exposure, grants, imports, integrity, late_payments,
     liability, limits, settlement_status, villages,
 };
 use hundi_gateway_payments::payments::{
@@ -69,6 +69,7 @@ pub(crate) static ADMIN_COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
                 liability::commands(),
                 late_payments::commands(),
                 covers::commands(),
+                agents::commands(),
                 limits::commands(),
                 settlement_status::commands(),
                 villages::commands(),

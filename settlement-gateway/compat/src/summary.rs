@@ -2,6 +2,7 @@
 //! channels.
 
 use crate::AppAccount;
+use hundi_gateway_payments::accounts::agents::cash_among;
 use hundi_gateway_payments::dto::payments::Payment;
 use hundi_gateway_payments::payments::list::{self, PaymentFilter};
 use hundi_gateway_service::Service;
@@ -109,7 +110,9 @@ pub async fn summarise(app: &Service, app_account: &AppAccount) -> Result<Summar
         Ok(covers)
     });
     let covers = covers.await?;
+    let cash = cash_among(app, moved.iter().filter_map(|it| it.about).collect()).await?;
     moved.retain(|it| match (it.key, it.other) {
+        _ if it.about.is_some_and(|id| cash.contains(&id)) => false,
         (Key::Operation(_), Some(Account::Customer(other))) => !covers.contains(&other),
         // Cash deposits and withdrawals, corrections, and reserving or releasing funds for offline
         // spending do not count as payments.

@@ -1,5 +1,6 @@
 //! Accounts, cash handling and end-of-day accounting.
 
+pub mod agents;
 pub mod balance_history;
 pub mod cash_slips;
 pub mod day_close;

@@ -1,8 +1,9 @@
 //! Answers a device's [mail](hundi_ledger::mail), whether a link or a parcel has brought it.
 
+use crate::accounts::agents::Agents;
 use crate::accounts::debts;
 use crate::dto::payments::Payment;
-use crate::offline::{covers, lost_devices, supervised};
+use crate::offline::{advances, covers, lost_devices, supervised};
 use crate::payments::list::{self, PaymentFilter};
 use crate::payments::problem_reports;
 use futures::{StreamExt, stream};
@@ -18,7 +19,7 @@ use hundi_journal::renewal::Courier;
 use hundi_ledger::cover::CoverClaim;
 use hundi_ledger::id::{AuthorId, BankNumber};
 use hundi_ledger::mail::contents::{Line, OtherDevice};
-use hundi_ledger::mail::{Answer, Dispatch, Envelope, News, Notice, Request};
+use hundi_ledger::mail::{AdvanceStatement, Answer, Dispatch, Envelope, News, Notice, Request};
 use hundi_ledger::money::{Amount, Currency};
 
 /// How many pages are answered at once. Most of the time goes to the database.
@@ -146,9 +147,14 @@ async fn decide(app: &Service, sender: Sender, dispatch: Dispatch) -> Result<Vec
         Ok((outputs, (answers, dispatch.requests)))
     });
     let (mut answers, requests) = decided.await?;
+    let mut has_consented = false;
     for (answer, request) in answers.iter_mut().zip(requests) {
         let done = match request {
             Request::Claim { .. } | Request::Resubmit { .. } => continue,
+            Request::Advance(_) => {
+                has_consented |= *answer == Answer::Done;
+                continue;
+            }
             _ if !sender.is_owners => Err(Problem::forbidden("only the owner's phone can report")),
             Request::Complaint { payment, text } => match problem_reports::compose(&payment, &text)
             {
@@ -162,6 +168,9 @@ async fn decide(app: &Service, sender: Sender, dispatch: Dispatch) -> Result<Vec
             Err(400 | 403 | 404) => Answer::Refused,
             Err(_) => Answer::Later,
         };
+    }
+    if has_consented {
+        Box::pin(advances::renew_after_consent(app, device.key)).await;
     }
     Ok(answers)
 }
@@ -181,7 +190,8 @@ async fn write_notice(
     if sender.is_owners {
         if page == 0 {
             covers::renew(app, key).await?;
-            notice.news = news(app, sender, notice.time).await?;
+            (notice.news, notice.advance) = news(app, sender, notice.time).await?;
+            notice.is_agent = Agents::load(app).await?.current(&sender.account.0).is_some();
         }
         notice.cover = covers::sign_cover(app, key).await?.unwrap_or_default();
     }
@@ -191,17 +201,23 @@ async fn write_notice(
     .await
 }
 
-async fn news(app: &Service, sender: Sender, now: u32) -> Result<Option<News>, Problem> {
-    let (device, customer) = (sender.address.device, sender.account.0);
+async fn news(
+    app: &Service,
+    sender: Sender,
+    now: u32,
+) -> Result<(Option<News>, Option<AdvanceStatement>), Problem> {
+    let (device, (customer, currency)) = (sender.address.device, sender.account);
+    let limit = advances::own_limit(app, device.key, currency).await?;
     let drafted = app.bank.ask(move |bank| {
         let keys = bank.customers().get(&customer).into_iter().flat_map(|it| &it.authors);
         let others = keys.filter(|key| {
             (**key != device.key && !bank.is_delegate(key) && !is_terminal(bank, key))
                 && bank.authors().get(*key).is_some_and(|it| it.freeze.is_none())
         });
-        (bank.draft_news(&device.key), Vec::from_iter(others.copied().take(DEVICES_MAX)))
+        let advance = limit.and_then(|limit| bank.draft_advance(&device.key, limit, now));
+        (bank.draft_news(&device.key), advance, Vec::from_iter(others.copied().take(DEVICES_MAX)))
     });
-    let (Some(mut news), others) = drafted.await? else { return Ok(None) };
+    let (Some(mut news), advance, others) = drafted.await? else { return Ok((None, None)) };
     let stored = app.with_db(move |db| {
         let describe = |key| {
             let joined = db.device(&key)?.map_or(0, |it| seconds(it.joined));
@@ -221,7 +237,7 @@ async fn news(app: &Service, sender: Sender, now: u32) -> Result<Option<News>, P
     let listed = list::list_for_owner(app, sender.account, wanted).await?.payments;
     news.lines_after = listed.get(LINES_MAX - 1).map_or(from, |it| seconds(it.at));
     news.lines = listed.into_iter().filter_map(line).collect();
-    Ok(Some(news))
+    Ok((Some(news), advance))
 }
 
 /// Converts a settled payment, unless a line could not explain it, as with a voucher or a hold.

@@ -1,5 +1,7 @@
 //! Offline payments: device limits, settlement, double spends and interbank clearing.
 
+pub(crate) mod advances;
+pub mod agents;
 pub mod cards;
 pub mod clearing;
 pub mod covers;

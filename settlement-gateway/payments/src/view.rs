@@ -11,6 +11,7 @@ mod transfer;
 
 pub(crate) use transfer::hold_reason;
 
+use crate::accounts::agents;
 use crate::policy::offline_review;
 use cleared::Cleared;
 use hundi_api::payment::{Leg, Method, Payment, PaymentStatus};
@@ -21,7 +22,7 @@ use hundi_journal::account::CustomerId;
 use hundi_journal::hold::Hold;
 use hundi_journal::input::{Operation, OperationKind};
 use hundi_journal::state::EntryState;
-use hundi_ledger::id::BankNumber;
+use hundi_ledger::id::{BankNumber, Hash};
 use names::Party;
 use offline::Entries;
 
@@ -110,6 +111,8 @@ pub struct View {
     pub capture_before: Option<u64>,
     /// The step, if the line reverses or reinstates an external payment, or collects its debt.
     pub step: Option<StepLine>,
+    /// Whether the payment is cash at a village agent.
+    pub is_cash: bool,
 }
 
 impl View {
@@ -125,6 +128,7 @@ impl View {
             hold: None,
             capture_before: None,
             step: None,
+            is_cash: false,
         }
     }
 
@@ -163,14 +167,20 @@ async fn load_offline(app: &Service, sources: Vec<Source>) -> Result<Vec<View>, 
         return Ok(Vec::new());
     }
     let mut entries = Entries::load(app, &sources).await?;
-    app.with_journal(move |journal| {
+    let views = app.with_journal(move |journal| {
         let views = sources.iter().filter_map(|source| match source {
             Source::Entry(entry) => Some(entries.view(entry)),
             Source::Cleared(cleared) => Some(cleared.view(&mut entries)),
             Source::Transfer(_) | Source::Clearing { .. } => None,
         });
-        let views = views.collect();
+        let views = Vec::from_iter(views);
         journal.sound().map(|()| views)
-    })
-    .await
+    });
+    let mut views = views.await?;
+    let id = |view: &View| view.payment.payment_id.parse::<Hash>().ok();
+    let cash = agents::cash_among(app, views.iter().filter_map(id).collect()).await?;
+    for view in &mut views {
+        view.is_cash = id(view).is_some_and(|it| cash.contains(&it));
+    }
+    Ok(views)
 }

@@ -473,9 +473,13 @@ fn account_report(account: &Response<Account>) -> Result<Report, Failure> {
         0 => String::new(),
         minor => format!("owes     {}\n", show(minor, currency)),
     };
+    let advance = match account.advance_minor {
+        0 => String::new(),
+        minor => format!("advance  {}\n", show(minor, currency)),
+    };
     let devices = account.devices.iter().map(device).collect::<Vec<_>>().join("\n         ");
     let shown = format!(
-        "account  {}\nnumber   {}\nname     {}\nbalance  {}\npending  {}\nreserved {}\n{owes}devices  {}\n",
+        "account  {}\nnumber   {}\nname     {}\nbalance  {}\npending  {}\nreserved {}\n{advance}{owes}devices  {}\n",
         account.account,
         account.number,
         account.name,

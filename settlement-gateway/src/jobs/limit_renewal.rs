@@ -191,18 +191,22 @@ impl Renewer {
         blocked: &mut Blocked,
     ) -> Result<Vec<PublicKey>, AskBankError> {
         let now = u32::try_from(self.app.clock.now()).unwrap_or(u32::MAX);
-        let monitor = Arc::clone(&self.app.monitor);
+        let app = Arc::clone(&self.app);
         let query = self.app.bank.ask(move |bank| {
             let (mut due, mut later) = (BTreeMap::<_, Vec<_>>::new(), Vec::new());
-            for (author, standing) in rows {
+            for (author, mut standing) in rows {
+                // `prepare` adds the caps that need the database.
+                let currency = bank.authors().get(&author).map(|it| it.currency);
+                standing.total_max =
+                    currency.map(|it| app.state.limits.of(it).offline_limit_max(it));
                 let is_here = here.contains(&author);
                 match bank.renewal(&author, &standing, is_here, now) {
                     Renewal::Due(_) => {
                         match bank.authors().get(&author).map(|it| it.check_grant_limits(now)) {
                             Some(Err(IssueGrantError::Crowded { .. })) => {
-                                monitor.limits.count("checkpoint_names");
+                                app.monitor.limits.count("checkpoint_names");
                             }
-                            Some(Err(_)) => monitor.limits.count("grants_per_device"),
+                            Some(Err(_)) => app.monitor.limits.count("grants_per_device"),
                             _ => {}
                         }
                         let device = bank.authors().get(&author);
@@ -259,6 +263,7 @@ impl Renewer {
         let Ok(floor) = OnlineFloor::load(&self.app, author).await.inspect_err(warn) else {
             return Ok(Prepared::Nothing);
         };
+        let standing = RenewalSettings { total_max: input.standing.total_max, ..standing };
         if floor.blocks(&self.app, author, standing, is_here).await? {
             return Ok(Prepared::Blocked);
         }
@@ -266,7 +271,8 @@ impl Renewer {
         let Ok(now) = auto_limits::refresh_for_renewal(&self.app, author, standing).await else {
             return Ok(Prepared::Nothing);
         };
-        let input = if now == standing { input } else { issued(now).await? };
+        let is_same = RenewalSettings { total_max: standing.total_max, ..now } == standing;
+        let input = if is_same { input } else { issued(now).await? };
         let left = supervised::intercept(&self.app, input, floor).await.inspect_err(warn);
         Ok(left.ok().flatten().map_or(Prepared::Nothing, Prepared::Request))
     }

@@ -84,7 +84,7 @@ fn codes(line: &Line, is_external: bool) -> [&'static str; 3] {
         Kind::Transfer => ["PMNT", transfer, "BOOK"],
         Kind::Sweep => ["CAMT", "ACCB", "SWEP"],
         Kind::TopUp => ["CAMT", "ACCB", "TOPG"],
-        Kind::Counter => ["PMNT", "CNTR", if came_in { "CDPT" } else { "CWDL" }],
+        Kind::Counter | Kind::Agent => ["PMNT", "CNTR", if came_in { "CDPT" } else { "CWDL" }],
         Kind::Correction => ["ACMT", if came_in { "MCOP" } else { "MDOP" }, "ADJT"],
     }
 }

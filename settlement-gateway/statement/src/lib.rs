@@ -131,6 +131,8 @@ pub enum Kind {
     TopUp,
     /// A correction by the bank.
     Correction,
+    /// An offline payment for cash, between a member and a village agent.
+    Agent,
 }
 
 /// The totals of one day.
@@ -281,7 +283,7 @@ fn check(statement: &Statement) -> Result<(), WriteError> {
 }
 
 impl Kind {
-    const ALL: [Kind; 7] = [
+    const ALL: [Kind; 8] = [
         Kind::Payment,
         Kind::Refund,
         Kind::Counter,
@@ -289,6 +291,7 @@ impl Kind {
         Kind::Sweep,
         Kind::TopUp,
         Kind::Correction,
+        Kind::Agent,
     ];
 }
 
@@ -308,8 +311,8 @@ impl Line {
         match self.kind {
             Kind::Payment => "Payment",
             Kind::Refund => "Refund",
-            Kind::Counter if self.change_minor < 0 => "Cash out",
-            Kind::Counter => "Cash in",
+            Kind::Counter | Kind::Agent if self.change_minor < 0 => "Cash out",
+            Kind::Counter | Kind::Agent => "Cash in",
             Kind::Transfer => "Transfer",
             Kind::Sweep => "Sweep",
             Kind::TopUp => "Top-up",

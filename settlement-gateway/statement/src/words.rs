@@ -74,6 +74,7 @@ pub(crate) struct Words {
     pub(crate) sweep: [&'static str; 2],
     pub(crate) top_up: [&'static str; 2],
     pub(crate) correction: [&'static str; 2],
+    pub(crate) agent: [&'static str; 2],
 }
 
 impl Words {
@@ -87,6 +88,7 @@ impl Words {
             Kind::Sweep => self.sweep,
             Kind::TopUp => self.top_up,
             Kind::Correction => self.correction,
+            Kind::Agent => self.agent,
         }
     }
 
@@ -150,6 +152,7 @@ pub(crate) const ENGLISH: Words = Words {
     sweep: ["Moved by your rule", "Moved by your rule"],
     top_up: ["Filled up by your rule", "Filled up by your rule"],
     correction: ["Corrected by the bank", "Corrected by the bank"],
+    agent: ["Received for cash", "Paid for cash"],
 };
 
 const HINDI: Words = Words {
@@ -207,6 +210,7 @@ const HINDI: Words = Words {
     sweep: ["आपके नियम से आए", "आपके नियम से गए"],
     top_up: ["आपके नियम से भरे", "आपके नियम से भरे"],
     correction: ["बैंक ने सुधारा", "बैंक ने सुधारा"],
+    agent: ["नकद के बदले मिले", "नकद के बदले दिए"],
 };
 
 #[cfg(test)]

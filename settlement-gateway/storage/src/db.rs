@@ -5,6 +5,7 @@
 //! The backend is either a SQLite file in the gateway's directory or tables in the journal's
 //! PostgreSQL database. Both pass one test suite ([`conformance`]).
 
+pub mod agents;
 pub mod aliases;
 pub mod cards;
 pub mod cash_debts;

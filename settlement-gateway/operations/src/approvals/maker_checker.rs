@@ -89,6 +89,7 @@ pub(crate) fn largest_amount(body: &Value) -> u64 {
         "fund_minor",
         "guarantee_minor",
         "ceiling_minor",
+        "advance_minor",
     ];
     sums.iter()
         .filter_map(|name| body.get(name)?.as_u64())
@@ -107,12 +108,13 @@ fn sheet_value(body: &Value) -> u64 {
 ///
 /// An offline spending limit normally just reserves the customer's own funds, so it counts only if
 /// it is on credit or transferable (bearer). The bank's guarantee to compensate payees for double
-/// spending counts too, as does a shop's cover.
+/// spending counts too, as do a shop's cover and advance.
 pub(super) fn counted_amount(body: &Value) -> u64 {
     let sum = |name: &str| body.get(name).and_then(Value::as_u64).unwrap_or(0);
     let is = |name: &str| body.get(name).and_then(Value::as_bool) == Some(true);
     let given = if is("credit") || is("bearer") { sum("limit_minor") } else { 0 };
-    let granted = given.saturating_add(sum("guarantee_minor")).max(sum("ceiling_minor"));
+    let covered = sum("ceiling_minor").saturating_add(sum("advance_minor"));
+    let granted = given.saturating_add(sum("guarantee_minor")).max(covered);
     sum("amount_minor").max(sum("fund_minor")).max(granted).max(sheet_value(body))
 }
 

@@ -93,6 +93,10 @@ async fn find_closable(app: &Service, account: &str) -> Result<(CustomerId, Acco
             view.reserved_minor,
             "is reserved for this account's devices: set their limits to 0 and wait for its release",
         ),
+        (
+            view.advance_minor,
+            "is lent to this account as an advance: set its limits to 0, and wait until it is repaid or can be written off",
+        ),
         (view.pending_minor, "is pending for this account: wait for it to arrive"),
         (
             view.owes_minor.max(unpaid),

@@ -73,7 +73,7 @@ async fn render(app: &Service, me: &Customer) -> Result<Devices, Problem> {
                     frozen: freeze.map(|freeze| reason_name(freeze.reason).to_owned()),
                     frozen_at: bank.cases().get(&key).map(|case| case.opened),
                     currency: currency.code(),
-                    offline_minor: device.reserved_minor,
+                    offline_minor: device.reserved_minor.saturating_sub(device.advance_minor),
                     back_by: device.back_by,
                 };
                 devices.push((key, device));
@@ -183,6 +183,7 @@ pub fn account_devices(
             is_this: Some(author) == asks,
             frozen,
             reserved_minor,
+            advance_minor: bank.lent_to(key).minor(),
             back_by: last.filter(|_| frozen),
             kind: None,
             joined: None,

@@ -146,7 +146,10 @@ pub async fn preview(
     let Some((code, row)) = find_usable(app, secret, None).await? else { return Ok(None) };
     let (account, currency) = (Account::Customer(CustomerId(code.account)), row.currency);
     let held = app.bank.ask(move |bank| {
-        (reserve(bank, &PublicKey(code.device)), available_balance(bank, account, currency))
+        let key = PublicKey(code.device);
+        let (reserved, back_by) = reserve(bank, &key);
+        let own = reserved.saturating_sub(bank.lent_to(&key).minor());
+        ((own, back_by.filter(|_| own > 0)), available_balance(bank, account, currency))
     });
     let ((reserved_minor, back_by), balance_minor) = held.await?;
     Ok(Some(RecoveryPreview {

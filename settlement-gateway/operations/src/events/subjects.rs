@@ -110,13 +110,14 @@ async fn device<By: Caller>(Call { app, by, at, .. }: Call<By>) -> Result<Device
             .get(&id.key)
             .filter(|it| id.bank == bank.number() && may_read(&by, &it.customer))?;
         let reserves = device.grants.keys().map(|serial| Account::Reserve(id, *serial));
+        let reserved: u64 = reserves.map(|it| available_balance(bank, it, device.currency)).sum();
         Some(DeviceSummary {
             id: id.to_string(),
             account: device.customer.to_string(),
             status: if device.freeze.is_some() { "frozen" } else { "active" },
             created_at,
             currency: device.currency.code(),
-            offline_minor: reserves.map(|it| available_balance(bank, it, device.currency)).sum(),
+            offline_minor: reserved.saturating_sub(bank.lent_to(&id.key).minor()),
             review: bank.cases().get(&id.key).map(|it| it.closed.map_or("open", |_| "closed")),
         })
     });

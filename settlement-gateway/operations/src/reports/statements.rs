@@ -7,6 +7,7 @@ mod payments;
 
 use axum::http::{HeaderValue, header};
 use axum::response::{IntoResponse, Response};
+use hundi_gateway_payments::accounts::agents::cash_among;
 use hundi_gateway_payments::accounts::recovered::RecoveryHistory;
 use hundi_gateway_payments::accounts::trial_balance::saturating_i64;
 use hundi_gateway_payments::policy::offline_review;
@@ -33,7 +34,7 @@ use hundi_journal::input::is_part;
 use hundi_journal::movements::{Movement, Period};
 use hundi_journal::rebuild::is_advance;
 use hundi_journal::transaction::Key;
-use hundi_ledger::id::AuthorId;
+use hundi_ledger::id::{AuthorId, Hash};
 use hundi_node_runtime::api::openapi::{DescribeResponse, File, Schemas};
 use hundi_statement::{Account as StatementAccount, Day, Format, Kind, Language, Line, Statement};
 use serde::Deserialize;
@@ -252,6 +253,11 @@ impl StatementContext {
                 Some(SweepTrigger::Below) => Kind::TopUp,
                 None => kind(movement),
             },
+            _ if kind(movement) == Kind::Payment
+                && movement.about.is_some_and(|it| self.cash.contains(&it)) =>
+            {
+                Kind::Agent
+            }
             _ => kind(movement),
         }
     }
@@ -309,6 +315,8 @@ struct StatementContext {
     by_bank: BTreeSet<[u8; 16]>,
     /// Maps each refund's reference to that of the original payment.
     returned: BTreeMap<[u8; 16], String>,
+    /// The offline payments that are cash at a village agent.
+    cash: BTreeSet<Hash>,
     language: Language,
 }
 
@@ -320,6 +328,8 @@ impl StatementContext {
         language: Language,
     ) -> Result<Self, Problem> {
         let others = counterparties(app, own, &period.movements).await?;
+        let cash =
+            cash_among(app, period.movements.iter().filter_map(|it| it.about).collect()).await?;
         let operation = |movement: &Movement| match movement.key {
             Key::Operation(reference) => Some((reference, payer(own, movement))),
             _ => None,
@@ -335,7 +345,7 @@ impl StatementContext {
         }
         let zone = app.state.config.zone.clone();
         let named = app.with_db(move |db| {
-            let mut context = Self { others, language, ..Self::default() };
+            let mut context = Self { others, cash, language, ..Self::default() };
             for leg in legs {
                 if let Some(step) = step_lines::find(db, &leg)? {
                     context.memos.insert(leg, step_lines::describe(&step, &zone, language));
@@ -348,7 +358,7 @@ impl StatementContext {
                         Some(transfer) => Some(PaymentId(transfer).to_string()),
                         None => offline::REFUNDS
                             .get(db, &reference)?
-                            .map(|it| hundi_ledger::id::Hash(it.entry).to_string()),
+                            .map(|it| Hash(it.entry).to_string()),
                     };
                     context.returned.extend(returned.map(|returned| (reference, returned)));
                 }

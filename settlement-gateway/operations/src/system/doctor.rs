@@ -32,7 +32,7 @@ pub fn commands() -> Vec<Command> {
 }
 
 /// Every check, in the order of a report.
-pub const CHECKS: [&str; 13] = [
+pub const CHECKS: [&str; 14] = [
     "books",
     "backups",
     "mirror",
@@ -46,9 +46,11 @@ pub const CHECKS: [&str; 13] = [
     "staff",
     "fraud_rules",
     "pool",
+    "advances",
 ];
 /// The checks that need the journal or the customer database.
-const OF_STORES: [&str; 7] = ["mirror", "offsite", "jobs", "clock", "staff", "fraud_rules", "pool"];
+const OF_STORES: [&str; 8] =
+    ["mirror", "offsite", "jobs", "clock", "staff", "fraud_rules", "pool", "advances"];
 
 const INTERVAL: Duration = Duration::from_secs(60);
 

@@ -2,6 +2,7 @@
 //! journal is read on worker threads, so that these queries do not block settlement.
 
 use super::day_close::decode_closed_day;
+use super::debts::is_advance_loan;
 use super::manage::find;
 use super::recovered::RecoveryHistory;
 use super::trial_balance::{add_up, report, saturating_i64};
@@ -165,7 +166,8 @@ async fn statement(
         let lines = lines.skip_while(|line| line.at > to || line.event >= before);
         let (lines, more) = page(lines.take_while(|line| line.at >= from), limit);
         let is_recall = |entry: &Hash| past.entry(&network, entry).is_some_and(|it| it.is_recall());
-        (lines.iter().map(|line| render(line, is_recall)).collect::<Vec<_>>(), more)
+        let is_loan = |reference| is_advance_loan(&past, &network, reference);
+        (lines.iter().map(|line| render(line, is_recall, is_loan)).collect::<Vec<_>>(), more)
     };
     let (lines, more) = with_statement(&app, customer, read).await?;
     Ok(StatementResponse {
@@ -177,9 +179,16 @@ async fn statement(
     })
 }
 
-fn render(line: &Line, is_recall: impl Fn(&Hash) -> bool) -> StatementLine {
+fn render(
+    line: &Line,
+    is_recall: impl Fn(&Hash) -> bool,
+    is_loan: impl Fn([u8; 16]) -> bool,
+) -> StatementLine {
     let (what, of) = match line.key {
-        Key::Operation(reference) => ("operation", data_encoding::HEXLOWER.encode(&reference)),
+        Key::Operation(reference) => {
+            let what = if is_loan(reference) { "advance" } else { "operation" };
+            (what, data_encoding::HEXLOWER.encode(&reference))
+        }
         Key::Grant(author, serial) => ("grant", format!("{author}:{serial}")),
         Key::Release(author, serial, _) => ("release", format!("{author}:{serial}")),
         Key::Settle(entry) if is_recall(&entry) => ("recall", entry.to_string()),

@@ -16,6 +16,9 @@ use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::bank::Bank;
 use hundi_journal::debt::{Cause, Debt};
+use hundi_journal::past::EventHistory;
+use hundi_journal::rebuild;
+use hundi_ledger::id::NetworkId;
 use hundi_ledger::money::Currency;
 use hundi_service::money::show;
 use serde::{Deserialize, Serialize};
@@ -143,7 +146,9 @@ pub async fn check_covered(
     (currency, minor): (Currency, u64),
 ) -> Result<(), Problem> {
     let read = app.bank.ask(move |bank| {
-        let debts = bank.debts_of(account).filter(|it| it.is_collectable());
+        let debts = bank
+            .debts_of(account)
+            .filter(|it| it.is_collectable() && !matches!(it.cause, Cause::Advance(_)));
         let owed = debts.map(|it| it.owed.minor()).fold(0, u64::saturating_add);
         (owed, available_balance(bank, Account::Customer(account), currency))
     });
@@ -155,6 +160,15 @@ pub async fn check_covered(
         "this account owes {}: add money to pay that debt, then try again",
         show(owed, currency)
     )))
+}
+
+/// Whether an operation lends an advance or repays it, which changes nothing that the customer owns.
+pub(crate) fn is_advance_loan(past: &EventHistory, network: &NetworkId, id: [u8; 16]) -> bool {
+    let posted = past.operation(network, id).filter(|_| !rebuild::is_advance(&id));
+    posted.is_some_and(|it| {
+        matches!(it.postings(), [one, other]
+            if [one, other].iter().any(|it| matches!(it.account, Account::CustomerLoan(_))))
+    })
 }
 
 /// Whether an account owes money for an external payment.

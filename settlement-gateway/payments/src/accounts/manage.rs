@@ -194,8 +194,10 @@ pub fn render(bank: &Bank, customer: &CustomerId, row: &AccountRow) -> Account {
     // The other causes are in the two balances, with drawn credit.
     let is_apart =
         |cause| !matches!(cause, Cause::Rebuild(..) | Cause::Payout(_) | Cause::Guarantee(..));
-    let owes =
-        u64::try_from(-owed).unwrap_or(0) + debts::owed_for(bank, *customer, is_apart).unwrap_or(0);
+    let lent: u64 = devices.iter().map(|it| bank.lent_to(&it.key).minor()).sum();
+    let reserves: u64 = devices.iter().map(|it| reserved(bank, it, currency)).sum();
+    let owes = u64::try_from(-owed - i128::from(lent)).unwrap_or(0)
+        + debts::owed_for(bank, *customer, is_apart).unwrap_or(0);
     Account {
         id: customer.to_string(),
         account: customer.to_string(),
@@ -207,7 +209,8 @@ pub fn render(bank: &Bank, customer: &CustomerId, row: &AccountRow) -> Account {
         currency: currency.code(),
         balance_minor: held(LedgerAccount::Customer(*customer)),
         pending_minor: pending,
-        reserved_minor: devices.iter().map(|it| reserved(bank, it, currency)).sum(),
+        reserved_minor: reserves.saturating_sub(lent),
+        advance_minor: lent,
         devices: devices
             .iter()
             .filter(|it| !terminal_key::is_terminal(bank, &it.key))

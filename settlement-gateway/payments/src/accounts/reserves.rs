@@ -85,6 +85,7 @@ impl Whereabouts {
         };
         for &key in bank.customers().get(&account).into_iter().flat_map(|it| &it.authors) {
             let Some((minor, back_by)) = total(&of_device(bank, key)) else { continue };
+            let Some(minor @ 1..) = minor.checked_sub(bank.lent_to(&key).minor()) else { continue };
             found.offline_minor = found.offline_minor.saturating_add(minor);
             if bank.is_delegate(&key) {
                 found.delegated_minor = found.delegated_minor.saturating_add(minor);

@@ -58,6 +58,9 @@ pub struct Payment {
     /// Whether the bank's staff made this transfer.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub by_bank: bool,
+    /// Whether this is cash that was taken out or paid in at a village agent, or a refund of that.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_cash: bool,
     /// The ID of the payment request that this payment fulfils, if the payer used the payment code
     /// issued for that request.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -27,7 +27,7 @@ use hundi_gateway_types::dto::staff::Role::Reviewer;
 use hundi_journal::account::CustomerId;
 use hundi_journal::refusal::HandleError;
 use hundi_journal::renewal::RenewalSettings;
-use hundi_ledger::id::AuthorId;
+use hundi_ledger::id::{AuthorId, PublicKey};
 use hundi_ledger::money::{Amount, Currency};
 use hundi_node_runtime::api::pagination::Pagination;
 use hundi_service::money::parse_currency;
@@ -132,7 +132,17 @@ pub async fn set_limit(
     }
     // A device's offline funds are topped up only if it has been in contact with the bank. Staff
     // normally set a limit at the customer's request, so count that as contact.
-    let renewal = build_renewal(app, key, standing, !keeps_wish).await?;
+    top_up(app, key, standing, !keeps_wish).await
+}
+
+/// Issues the grants that are due to a device now.
+pub(super) async fn top_up(
+    app: &Service,
+    key: PublicKey,
+    standing: RenewalSettings,
+    is_here: bool,
+) -> Result<(), Problem> {
+    let renewal = build_renewal(app, key, standing, is_here).await?;
     let floor = OnlineFloor::load(app, key).await?;
     if let Some(renewal) = supervised::intercept(app, renewal, floor).await? {
         app.bank.renew(vec![renewal]).await?;

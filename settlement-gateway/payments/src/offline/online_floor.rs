@@ -65,9 +65,8 @@ impl OnlineFloor {
         }
         let now = app.clock.now();
         let renewal = app.bank.ask(move |bank| {
-            let limit = self.cap(bank, &key, standing.limit, now);
-            let now = u32::try_from(now).unwrap_or(u32::MAX);
-            bank.renewal(&key, &RenewalSettings { limit, ..standing }, is_here, now)
+            let capped = self.cap_both(bank, &key, standing, now);
+            bank.renewal(&key, &capped, is_here, u32::try_from(now).unwrap_or(u32::MAX))
         });
         Ok(!matches!(renewal.await?, Renewal::Due(_)))
     }
@@ -83,11 +82,24 @@ impl OnlineFloor {
         }
         let now = app.clock.now();
         let issued = app.bank.renew_computed(move |bank| {
-            renewal.standing.limit = self.cap(bank, &renewal.author, renewal.standing.limit, now);
+            renewal.standing = self.cap_both(bank, &renewal.author, renewal.standing, now);
             renewal
         });
         issued.await?;
         Ok(None)
+    }
+
+    /// Caps a limit with and without its advance, which would take the account's money before it lends.
+    fn cap_both(
+        self,
+        bank: &Bank,
+        key: &PublicKey,
+        standing: RenewalSettings,
+        now: u64,
+    ) -> RenewalSettings {
+        let [limit, total] = [standing.limit, standing.total_max.unwrap_or(Amount::MAX)]
+            .map(|it| self.cap(bank, key, it, now));
+        RenewalSettings { limit, total_max: Some(total), ..standing }
     }
 
     /// Lowers a device's `limit` so that topping it up takes only money above the floor.

@@ -57,16 +57,17 @@ pub async fn create(
     let read = app.bank.ask(move |bank| {
         let (account, currency) = bank.authors().get(&key).map(|it| (it.customer, it.currency))?;
         let online = available_balance(bank, Account::Customer(account), currency);
-        Some((account, currency, online, reserves::of_device(bank, key)))
+        Some((account, currency, online, reserves::of_device(bank, key), bank.lent_to(&key)))
     });
-    let (account, currency, online, reserved) = read.await?.ok_or_else(missing)?;
+    let (account, currency, online, reserved, lent) = read.await?.ok_or_else(missing)?;
     let now = app.clock.now();
     let (minor, back_by) = reserves::total(&reserved).unwrap_or((0, now));
     let recall = Recall {
         device: key.0,
         currency: currency.code(),
         last_serial: reserved.last().map_or(0, |it| it.serial),
-        keep_online_minor: keep_online_minor.unwrap_or(online.saturating_add(minor)),
+        keep_online_minor: keep_online_minor
+            .unwrap_or(online.saturating_add(minor).saturating_sub(lent.minor())),
         created_at: now,
         back_by,
         completed_at: None,
@@ -95,6 +96,7 @@ pub async fn cancel(app: &Service, key: PublicKey) -> Result<DeviceRecall, Probl
 pub async fn show(app: &Service, key: PublicKey) -> Result<DeviceRecall, Problem> {
     let (recall, awaited) = find(app, key).await?.ok_or_else(missing)?;
     let total = reserves::total(&awaited);
+    let lent = app.bank.ask(move |bank| bank.lent_to(&key).minor()).await?;
     Ok(DeviceRecall {
         id: AuthorId { bank: app.number, key }.to_string(),
         status: match recall.completed_at {
@@ -103,7 +105,7 @@ pub async fn show(app: &Service, key: PublicKey) -> Result<DeviceRecall, Problem
             None => "pending",
         },
         created_at: recall.created_at,
-        offline_minor: total.map_or(0, |(minor, _)| minor),
+        offline_minor: total.map_or(0, |(minor, _)| minor.saturating_sub(lent)),
         back_by: total.map(|(_, back_by)| back_by),
         keep_online_minor: recall.keep_online_minor,
         kept_until: recall.kept_until(app.clock.now()),

@@ -22,7 +22,7 @@ use std::sync::Arc;
 ///
 /// The KYC tier, the bank's maximums and any guardian's spending limits cap the amount. An account pause,
 /// a kill switch or a failed device integrity check reduces it to zero. During a cooling-off period,
-/// all of a device's grants together stay within its limit.
+/// all of a device's grants together stay within its limit. An advance is within all these caps.
 pub async fn build_renewal(
     app: &Service,
     author: PublicKey,
@@ -63,7 +63,11 @@ pub async fn build_renewal(
         standing.limit = most.map_or(standing.limit, |most| standing.limit.min(most));
         let limits = app.state.limits.of(currency);
         standing.limit = standing.limit.min(limits.offline_limit_max(currency));
+        let by_tier =
+            tier.as_ref().map_or(Amount::ZERO, |it| limits.offline_total_max(*it, currency));
+        standing.total_max = Some(most.map_or(by_tier, |most| by_tier.min(most)));
         if !matches!(cooling_off, Ok(None)) {
+            standing.total_max = Some(Amount::ZERO);
             let rest = standing.limit.minor().saturating_sub(granted);
             standing.limit = Amount::new(rest).unwrap_or_default();
         }

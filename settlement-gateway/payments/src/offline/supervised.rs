@@ -144,6 +144,8 @@ async fn renew(
 ) -> Result<(), Problem> {
     // Stricter rules must take effect within the ordinary three days.
     renewal.extends_idle = false;
+    // An advance would exceed the policy's caps.
+    renewal.standing.total_max = Some(Amount::ZERO);
     if !mandate.is_active() || mandate.policy.offline_bound() == 0 {
         return Ok(());
     }

@@ -2,9 +2,10 @@
 //! receipts, refunds and online transactions.
 //!
 //! Money reserved for an offline limit or released from it still belongs to the customer, so those
-//! postings are omitted.
+//! postings are omitted, and so are the loans of an advance.
 
 use super::payment_codes;
+use crate::accounts::debts::is_advance_loan;
 use crate::policy::via;
 use crate::view::cleared::Cleared;
 use crate::view::names::{self, Reader};
@@ -103,6 +104,7 @@ impl MovementSnapshot {
         let moved = own.filter_map(|moved| {
             let (what, id) = match moved.key {
                 Key::Grant(..) | Key::Release(..) => return None,
+                Key::Operation(id) if is_advance_loan(&past, &network, id) => return None,
                 // The bank has paid or recovered for an offline payment. No cash has moved.
                 Key::Operation(reference) if is_payout(&reference) => {
                     (if moved.change > 0 { "refund" } else { "payment" }, None)
@@ -168,6 +170,9 @@ pub struct Movement {
     /// Whether it is a refund. `what` says so only for an offline one.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     is_refund: bool,
+    /// Whether it is cash that was taken out or paid in at a village agent, or a refund of that.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_cash: bool,
     /// The delegate who made the payment for the owner.
     #[serde(skip_serializing_if = "Option::is_none")]
     via: Option<Via>,
@@ -195,8 +200,8 @@ pub async fn list_movements(
     let mut payments = views.into_iter().zip(others).zip(delegates);
     let label = |(mut line, source): (Line, Option<Source>)| {
         let Some(((view, other), via)) = source.and_then(|_| payments.next()) else {
-            let (payment_id, status, is_refund, via, step) = Default::default();
-            return (Movement { line, payment_id, status, is_refund, via, step }, None);
+            let (payment_id, status, is_refund, is_cash, via, step) = Default::default();
+            return (Movement { line, payment_id, status, is_refund, is_cash, via, step }, None);
         };
         (line.counterparty, line.name) = (other.device.map(|it| it.to_string()), other.name);
         if line.what == "payment" && view.refund_of.is_some() {
@@ -207,7 +212,8 @@ pub async fn list_movements(
         let (payment_id, status) = (view.payment.payment_id, view.payment.payment_status);
         let (payment_id, status, is_refund) =
             (Some(payment_id), Some(status), view.refund_of.is_some());
-        (Movement { line, payment_id, status, is_refund, via, step: view.step }, sale)
+        let (is_cash, step) = (view.is_cash, view.step);
+        (Movement { line, payment_id, status, is_refund, is_cash, via, step }, sale)
     };
     let mut lines = Vec::from_iter(lines.into_iter().map(label));
     // The parts of an offline payment or refund are one line. Later instalments stay apart.

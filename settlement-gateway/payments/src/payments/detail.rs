@@ -78,12 +78,16 @@ pub struct PaymentDetail {
     /// The step, if this line reverses or reinstates an external payment, or collects its debt.
     #[serde(skip_serializing_if = "Option::is_none")]
     step: Option<StepLine>,
+    /// Whether this is cash that was taken out or paid in at a village agent, or a refund of that.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    is_cash: bool,
     /// When the payment reached the bank, in Unix seconds.
     created_at: u64,
 }
 
 fn render(line: Payment, view: View) -> PaymentDetail {
-    let View { payment, status, refund_of, refund_id, capture_before, step, .. } = view;
+    let View { payment, status, refund_of, refund_id, capture_before, step, is_cash, .. } = view;
     PaymentDetail {
         status,
         whole: payment,
@@ -96,6 +100,7 @@ fn render(line: Payment, view: View) -> PaymentDetail {
         order: None,
         capture_before,
         step,
+        is_cash,
         created_at: line.at,
         line,
     }

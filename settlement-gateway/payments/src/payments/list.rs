@@ -243,6 +243,7 @@ fn render(item: &Item, view: View, other: Counterparty) -> Payment {
         other_name: other.name,
         memo: None,
         by_bank: false,
+        is_cash: view.is_cash,
         request: request.map(|it| it.to_string()),
         refund_of: view.refund_of,
         hold: None,

@@ -51,6 +51,8 @@ struct CurrencyLimits {
     offline_limit_max_minor: Option<u64>,
     /// The ceiling of cover for each device of a verified merchant.
     merchant_cover_minor: u64,
+    /// The advance for each covered device of a verified merchant.
+    merchant_advance_minor: u64,
     /// The smallest voucher that a customer can create.
     voucher_min_minor: u64,
     /// The largest voucher that a customer can create.
@@ -91,6 +93,7 @@ fn render(app: &Service, policy: &Policy, currency: Currency) -> CurrencyLimits 
         offline_payment_max_minor: limits.offline_max[0].map(|it| to_minor_units(it, currency)),
         offline_limit_max_minor: limits.offline_max[1].map(|it| to_minor_units(it, currency)),
         merchant_cover_minor: to_minor_units(limits.merchant_cover, currency),
+        merchant_advance_minor: to_minor_units(limits.merchant_advance, currency),
         voucher_min_minor,
         voucher_max_minor,
         second_person_above_minor: approval_threshold_minor(app, Role::Reviewer, currency),

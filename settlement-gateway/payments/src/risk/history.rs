@@ -3,6 +3,7 @@
 //! Live screening loads one account's recent history; backtests load all accounts. Both interpret
 //! events with the same code, so a backtest matches live behaviour.
 
+use crate::accounts::agents::Agents;
 use crate::accounts::device_owners::DeviceOwners;
 use crate::risk::RiskState;
 use hundi_gateway_service::Service;
@@ -45,12 +46,14 @@ pub(super) struct JournalSnapshot {
     pub(super) past: EventHistory,
     pub(super) network: NetworkId,
     pub(super) owners: DeviceOwners,
+    agents: Agents,
 }
 
 impl JournalSnapshot {
     pub(super) async fn capture(app: &Service) -> Result<Self, Problem> {
         let past = app.bank.ask(|bank| bank.past().clone()).await?;
-        Ok(Self { past, network: app.network, owners: DeviceOwners::load(app).await? })
+        let (owners, agents) = (DeviceOwners::load(app).await?, Agents::load(app).await?);
+        Ok(Self { past, network: app.network, owners, agents })
     }
 
     /// Extracts the payer and the payment from a journal event, if it records a payment.
@@ -136,6 +139,10 @@ impl JournalSnapshot {
         has_arrived: bool,
     ) -> Option<(CustomerId, Payment)> {
         let EntryContent::Payment { payee, .. } = opened else { return None };
+        // Like cash at the counter, cash at an agent is neither spending nor income.
+        if self.agents.is_cash(&self.owners, (header, payee), || event.at) {
+            return None;
+        }
         let known =
             self.owners.device_owner(&payee.key).filter(|_| payee.bank == header.author.bank);
         let to = known.map_or_else(|| std::array::from_fn(|at| payee.key.0[at]), |it| it.0);

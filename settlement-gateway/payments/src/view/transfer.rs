@@ -90,6 +90,7 @@ async fn load_special(app: &Service, transfer: Transfer) -> Result<View, Problem
     let legs = amounts.into_iter().map(|(minor, reason)| Leg::new(hex(line), minor, reason));
     let payment = Payment::new(payment_id, method, legs.collect());
     Ok(View {
+        is_cash: false,
         status: payment.payment_status,
         is_first: true,
         standing: None,

@@ -86,6 +86,7 @@ struct Overrides {
     tier_max: [Option<u64>; 3],
     offline_max: [Option<u64>; 2],
     merchant_cover: Option<u64>,
+    merchant_advance: Option<u64>,
     voucher_minor: [Option<u64>; 2],
     second_person_above: Option<u64>,
     teller_alone_up_to: Option<u64>,
@@ -121,6 +122,7 @@ impl LimitSettings {
             "offline_payment_max" => own.offline_max[0] = Some(whole?),
             "offline_limit_max" => own.offline_max[1] = Some(whole?),
             "merchant_cover" => own.merchant_cover = Some(whole?),
+            "merchant_advance" => own.merchant_advance = Some(whole?),
             "voucher_min" => own.voucher_minor[0] = Some(minor.filter(|it| *it > 0)?),
             "voucher_max" => own.voucher_minor[1] = Some(minor?),
             "second_person_above" => own.second_person_above = Some(whole?),
@@ -177,6 +179,7 @@ impl LimitSettings {
             }),
             offline_max: own.offline_max,
             merchant_cover: own.merchant_cover.unwrap_or(0),
+            merchant_advance: own.merchant_advance.unwrap_or(0),
             voucher_minor: own.voucher_minor,
             second_person_above,
             staff_day_max: self.day_max[0].resolve(second_person_above.saturating_mul(5)),
@@ -216,6 +219,8 @@ pub struct Limits {
     pub offline_max: [Option<u64>; 2],
     /// The ceiling of cover that each device of a verified merchant gets.
     pub merchant_cover: u64,
+    /// The advance that each covered device of a verified merchant is offered.
+    pub merchant_advance: u64,
     voucher_minor: [Option<u64>; 2],
     pub second_person_above: u64,
     pub teller_alone_up_to: Option<u64>,
@@ -252,6 +257,11 @@ impl Limits {
     /// Returns the largest offline limit of one device.
     pub fn offline_limit_max(&self, currency: Currency) -> Amount {
         at_most(self.offline_max[1], currency)
+    }
+
+    /// Returns the most that an advance may raise a device's offline limit to, in a KYC tier.
+    pub fn offline_total_max(&self, tier: u8, currency: Currency) -> Amount {
+        at_most(self.payment_max(tier), currency).min(self.offline_limit_max(currency))
     }
 
     /// Returns the minimum and maximum amount of a customer's voucher, in minor units.

@@ -73,7 +73,7 @@ const POOL: MetricSpec =
     MetricSpec("guarantee_pool_minor", "Guarantee pool balance, in minor units");
 const EXPOSURE: MetricSpec = MetricSpec(
     "guarantee_exposure_minor",
-    "The bank's worst case under shop cover and guarantees, in minor units",
+    "The bank's worst case under shop cover, advances and guarantees, in minor units",
 );
 
 const RAIL_DOWN: MetricSpec = MetricSpec("rail_down", "1 while the rail fails or refuses payments");

@@ -46,7 +46,7 @@ impl RenewalSignals {
     }
 
     /// Queues the devices that requested or closed an offline spending allowance (grant) in these
-    /// events. The events may come from any gateway that shares the journal.
+    /// events, or whose advance has new terms. The events may come from any gateway that shares the journal.
     pub(crate) fn apply_events(&self, events: &[Event]) {
         self.mandates.apply_events(events);
         let moved = events.iter().filter_map(|event| match &event.change {
@@ -55,7 +55,7 @@ impl RenewalSignals {
                 let ends = matches!(header.header.kind, Kind::GRANT_REQUEST | Kind::CLOSE);
                 ends.then_some(header.header.author.key)
             }
-            _ => None,
+            _ => event.advance_terms_of(),
         });
         let moved: Vec<PublicKey> = moved.collect();
         if !moved.is_empty() {

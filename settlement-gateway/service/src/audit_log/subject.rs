@@ -39,7 +39,8 @@ fn parse_subject(path: &str, body: &Value) -> Option<Subject> {
     if let Some(sheet) = part("/v1/vouchers/") {
         return sheet.parse().ok().map(Subject::Sheet);
     }
-    let device = part("/v1/devices/").or_else(|| part("/v1/cases/")).or_else(|| field("author"));
+    let in_path = ["/v1/devices/", "/v1/cases/", "/v1/covers/"].into_iter().find_map(part);
+    let device = in_path.or_else(|| field("author"));
     device.and_then(|it| pasted::parse(it).ok()).map(Subject::Device)
 }
 

@@ -10,6 +10,7 @@ use crate::error::Problem;
 use crate::{Service, random};
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_gateway_runtime::bank::handle::AskBankError;
+use hundi_gateway_storage::db::agents::AgentPeriod;
 use hundi_gateway_storage::db::aliases::Claim;
 use hundi_gateway_storage::db::cash_debts::DeferredCorrection;
 use hundi_gateway_storage::db::compat::Token;
@@ -254,6 +255,8 @@ pub enum Fact {
     Replacement(Replacement),
     /// An offline sale of a lost device was refunded from the account.
     SaleRefund(SaleRefund),
+    /// An account has become a village agent, or has ceased to be one.
+    Agent(AgentPeriod),
 }
 
 /// The assignment of an account to a customer login.
@@ -311,6 +314,7 @@ impl Fact {
             Self::Rule(rule) => ("rule", rule.name.clone().into_bytes()),
             Self::Model(_) => ("model", Vec::new()),
             Self::Village { account, .. } => ("village", account.0.to_vec()),
+            Self::Agent(period) => ("agent", period.key()),
             Self::Review(it) => ("review", it.decision.map(|_| it.id.clone().into_bytes())?),
             Self::Closed { .. }
             | Self::Complaint(_)
@@ -380,6 +384,7 @@ impl Fact {
             | Self::Model(_)
             | Self::Review(_)
             | Self::Replacement(_)
+            | Self::Agent(_)
             | Self::Toggled { .. } => true,
             Self::Till(_)
             | Self::TillExplained { .. }

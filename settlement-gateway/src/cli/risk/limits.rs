@@ -19,7 +19,9 @@ pub(super) fn list(client: &Client, currency: Option<Currency>) -> Result<Report
         for (tier, minor) in limits["tier_max_minor"].as_array().into_iter().flatten().enumerate() {
             shown += &amount(&format!("tier{tier}_max"), minor);
         }
-        for name in ["offline_payment_max", "offline_limit_max", "merchant_cover"] {
+        for name in
+            ["offline_payment_max", "offline_limit_max", "merchant_cover", "merchant_advance"]
+        {
             let minor = &limits[format!("{name}_minor")];
             shown += &if minor.is_null() { row(name, "none") } else { amount(name, minor) };
         }

@@ -160,8 +160,12 @@ pub struct Account {
     pub balance_minor: u64,
     /// Incoming payments that other banks still owe, in minor units.
     pub pending_minor: u64,
-    /// The funds reserved for offline payments by the account's devices, in minor units.
+    /// The customer's funds reserved for offline payments by the account's devices, in minor units.
     pub reserved_minor: u64,
+    /// What the bank has lent for the devices' limits under advances, and not got back. It is in
+    /// neither `reserved_minor` nor `owes_minor`.
+    #[serde(default)]
+    pub advance_minor: u64,
     /// The IDs of the devices enrolled on the account.
     pub devices: Vec<String>,
     /// The IDs of the account's devices that the bank has frozen (blocked from paying).
@@ -282,6 +286,7 @@ pub struct StatementLine {
     pub at: u64,
     /// The kind of line: `operation`, `grant` (funds reserved for offline use), `release` (reserved
     /// funds freed), `recall` (reserved funds that the device moved back to the account),
+    /// `advance` (a loan for the offline limit, or its repayment),
     /// `payment`, `refund`, `return`, `review` (result of a double-spend case),
     /// `suspense` (money received before the device was enrolled) or `clearing`. Outgoing offline
     /// payments do not appear, because they are paid from reserved funds. `GET

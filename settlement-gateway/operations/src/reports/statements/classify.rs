@@ -3,6 +3,7 @@
 
 use super::{StatementContext, customer, device, id, render};
 use crate::reports::later_events::LaterEventsCache;
+use hundi_gateway_payments::accounts::agents::cash_among;
 use hundi_gateway_payments::accounts::recovered::RecoveryHistory;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
@@ -37,7 +38,7 @@ pub(crate) enum Flow {
     /// A transfer between a customer's own accounts, savings included, or in the family view between
     /// members.
     Internal,
-    /// A cash deposit or withdrawal, or money that the customer added online.
+    /// A cash deposit or withdrawal, also at a village agent, or money that the customer added online.
     Cash,
     /// Money entering or leaving a hold that has paid nobody, such as an unused voucher.
     Held,
@@ -130,7 +131,15 @@ pub(crate) async fn read(
         }
         Ok((period, classes))
     });
-    resolved.await
+    let (period, mut classes) = resolved.await?;
+    let id = |class: &Class| class.payment.parse::<Hash>().ok();
+    let cash = cash_among(app, classes.iter().filter_map(id).collect()).await?;
+    for class in classes.iter_mut().filter(|it| matches!(it.flow, Flow::Income | Flow::Spending)) {
+        if id(class).is_some_and(|it| cash.contains(&it)) {
+            class.flow = Flow::Cash;
+        }
+    }
+    Ok((period, classes))
 }
 
 /// Renders movements exactly as the account statement does.

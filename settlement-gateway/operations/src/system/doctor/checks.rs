@@ -15,6 +15,7 @@ use hundi_gateway_types::base::format::show_moment;
 use hundi_gateway_types::dto::staff::Role;
 use hundi_gateway_types::dto::status::Finding;
 use hundi_journal::bank::Bank;
+use hundi_ledger::id::AuthorId;
 use hundi_node_runtime::disk;
 use hundi_service::money::show;
 use std::io::ErrorKind;
@@ -26,6 +27,8 @@ pub const STALLED: &str = "a disk or the database does not answer";
 pub(super) const DISK_FIX: &str =
     "mount, repair or enlarge the disk, and let the gateway's user write to the folder";
 
+/// The most overdue advances that are named. `hundi-gateway cover` lists all.
+const OVERDUE_MAX: usize = 20;
 /// Well above the level at which writes are refused.
 const FREE_BYTES_MIN: u64 = 256 << 20;
 
@@ -192,7 +195,7 @@ pub fn of_database(bank: &Deployment, db: &dyn Database) -> Result<Vec<Finding>,
     Ok(found)
 }
 
-/// Checks that the bank runs, trusts its clock, and has funded its guarantees.
+/// Checks that the bank runs, trusts its clock, has funded its guarantees, and has no overdue advance.
 pub fn of_books(bank: &Bank, clock: &Clock) -> Vec<Finding> {
     let mut found = Vec::new();
     if bank.fault().is_some() {
@@ -229,5 +232,19 @@ pub fn of_books(bank: &Bank, clock: &Clock) -> Vec<Finding> {
             );
         }
     }
+    found.extend(overdue_advances(bank, clock.now()).take(OVERDUE_MAX));
     found
+}
+
+fn overdue_advances(bank: &Bank, now: u64) -> impl Iterator<Item = Finding> {
+    let overdue = bank.advances().iter().filter(move |(key, _)| bank.is_advance_overdue(key, now));
+    overdue.map(move |(&key, advance)| {
+        let device = AuthorId { bank: bank.number(), key };
+        let spent = show(bank.advance_spent(&key).minor(), advance.currency);
+        let problem = format!("the device {device} has not repaid {spent} of its advance");
+        let fix =
+            format!("have the shop pay it in, or run `hundi-gateway cover {device} --write-off`");
+        Finding::new("advances", problem, fix)
+            .for_staff(Role::Reviewer, "have the shop pay it in, or write it off")
+    })
 }

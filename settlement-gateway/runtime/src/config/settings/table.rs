@@ -255,7 +255,7 @@ pub const KEYS: &[Key] = &[
     },
     Key {
         name: CURRENCY_LIMITS,
-        allowed: "none, or entries as in IDR.voucher_max = 500000, for per_1000_inr, tier0_max, tier1_max, tier2_max, offline_payment_max, offline_limit_max, merchant_cover, voucher_min, voucher_max, second_person_above, teller_alone_up_to, limit_tiers or a fraud rule as in large_above; amounts are major units, whole except for vouchers",
+        allowed: "none, or entries as in IDR.voucher_max = 500000, for per_1000_inr, tier0_max, tier1_max, tier2_max, offline_payment_max, offline_limit_max, merchant_cover, merchant_advance, voucher_min, voucher_max, second_person_above, teller_alone_up_to, limit_tiers or a fraud rule as in large_above; amounts are major units, whole except for vouchers",
         set: |it, text| it.limits.add(text),
     },
     Key {

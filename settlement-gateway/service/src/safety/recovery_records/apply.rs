@@ -78,6 +78,7 @@ impl Fact {
             | Self::Rule(_)
             | Self::Model(_)
             | Self::Village { .. }
+            | Self::Agent(_)
             | Self::Toggled { .. } => false,
         }
     }
@@ -143,6 +144,7 @@ impl Fact {
             Self::Rule(ref rule) => rule.store_stmts()?,
             Self::Model(ref model) => model.store_stmts()?,
             Self::Village { account, ref terms } => terms.store_stmts(db, &account)?,
+            Self::Agent(period) => period.store_stmts()?,
             Self::Complaint(ref outline) => outline.restore_stmts(db)?,
             Self::Review(ref outline) => outline.store_stmts(db)?,
             Self::CoreLink(ref link) => link.store_stmts()?,
