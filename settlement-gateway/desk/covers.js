@@ -1,16 +1,17 @@
-// Shop cover, and who answers for a double spend.
+// Shop cover with its advance, and who answers for a double spend.
 
 import { html } from "/page/vendor/preact.js";
-import { at } from "/desk/address.js";
+import { at, to } from "/desk/address.js";
 import { useData } from "/desk/data.js";
 import { Facts, Moment, Offer } from "/desk/parts.js";
 import { money, say } from "/desk/words.js";
 
+/** @typedef {{ offered_minor: number, agreed_minor: number, lent_minor: number, spent_minor: number, is_overdue: boolean }} Advance */
 /** @typedef {{ robbed: boolean, blocks_limits: boolean, is_covered: boolean, set_aside_minor: number, owed_minor: number }} Liability */
 
 /** @param {{ device: { id: string, account: string, currency: string, frozen: string | null } }} props */
 export function DeviceCover({ device: { id: author, account, currency, frozen } }) {
-  /** @type {{ id: string, ceiling_minor: number, per_payer_minor: number, used_minor: number, accept_until: number, present_by: number }[]} */
+  /** @type {{ id: string, ceiling_minor: number, per_payer_minor: number, used_minor: number, accept_until: number, present_by: number, advance?: Advance, is_agent: boolean }[]} */
   const covers = useData(at(["covers"], { account })).data?.covers ?? [];
   const cover = covers.find((it) => it.id === author);
   if (frozen && !cover) return null;
@@ -20,9 +21,23 @@ export function DeviceCover({ device: { id: author, account, currency, frozen } 
     [say("cover-used"), money(cover.used_minor, currency)],
     [say("cover-sales-until"), cover.ceiling_minor > 0 && !frozen && html`<${Moment} at=${cover.accept_until} />`],
     [say("claims-until"), cover.ceiling_minor > 0 && html`<${Moment} at=${cover.present_by} />`],
+    [say("field-agent"), cover.is_agent && html`<a href=${to(["villages"])}>${say("agent-position")}</a>`],
   ];
+  const isOpen = Boolean(cover?.ceiling_minor) && !frozen;
   return html`<h2>${say("cover")}</h2>${facts ? html`<${Facts} of=${facts} />` : html`<p class="soft">${say("no-cover")}</p>`}
-    <p class="buttons"><${Offer} kind="covers" author=${author} /></p>`;
+    <p class="buttons"><${Offer} kind="covers" author=${author} />
+      ${cover?.is_agent ? html`<${Offer} kind="covers-unmark" author=${author} />` : isOpen && html`<${Offer} kind="covers-mark" author=${author} />`}</p>
+    ${(isOpen || cover?.advance) && html`<${DeviceAdvance} of=${cover?.advance} author=${author} currency=${currency} isOpen=${isOpen} />`}`;
+}
+
+/** @param {{ of?: Advance, author: string, currency: string, isOpen: boolean }} props */
+function DeviceAdvance({ of, author, currency, isOpen }) {
+  const amounts = of && Object.entries({ offered: of.offered_minor, agreed: of.agreed_minor, lent: of.lent_minor, spent: of.spent_minor });
+  const facts = amounts?.map(([name, minor]) => [say(`advance-${name}`), money(minor, currency)]);
+  return html`<h2>${say("advance")}</h2>${facts ? html`<${Facts} of=${facts} />` : html`<p class="soft">${say("no-advance")}</p>`}
+    ${of?.is_overdue && html`<p class="note">${say("advance-overdue")}</p>`}
+    <p class="buttons">${isOpen && html`<${Offer} kind="covers-advance" author=${author} />`}
+      ${of?.is_overdue && html`<${Offer} kind="covers-write-off" author=${author} />`}</p>`;
 }
 
 /** @param {string} author @returns {Liability | undefined} */

@@ -8,7 +8,8 @@ import { money, say, sentence } from "/desk/words.js";
 
 /**
  * @typedef {{ tier_max_minor: number[], voucher_min_minor: number, voucher_max_minor: number, second_person_above_minor: number,
- *   teller_alone_up_to_minor: number, offline_payment_max_minor: number | null, offline_limit_max_minor: number | null, merchant_cover_minor: number }} Limits
+ *   teller_alone_up_to_minor: number, offline_payment_max_minor: number | null, offline_limit_max_minor: number | null, merchant_cover_minor: number,
+ *   merchant_advance_minor: number }} Limits
  * @typedef {Limits & { id: string }} Row
  */
 
@@ -45,6 +46,7 @@ export function CurrencyLimits() {
     ...ifSet("limits-offline-payment", (it) => it.offline_payment_max_minor),
     ...ifSet("limits-offline", (it) => it.offline_limit_max_minor),
     ...ifSet("limits-cover", (it) => it.merchant_cover_minor),
+    ...ifSet("limits-advance", (it) => it.merchant_advance_minor),
     { name: say("limits-vouchers"), kind: "wide limit", show: range },
     amount(say("limits-approval"), (it) => it.second_person_above_minor),
     amount(say("limits-teller"), (it) => it.teller_alone_up_to_minor),

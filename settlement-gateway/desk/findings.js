@@ -3,7 +3,7 @@
 import { html } from "/page/vendor/preact.js";
 import { at, to } from "/desk/address.js";
 import { useData } from "/desk/data.js";
-import { Do } from "/desk/parts.js";
+import { Do, short } from "/desk/parts.js";
 import { withLocalTimes } from "/desk/restore.js";
 import { onlyReads, savesAll, whoIsHere } from "/desk/role.js";
 import { shortDay } from "/desk/when.js";
@@ -14,9 +14,11 @@ import { money, say, sayMany, sentence } from "/desk/words.js";
 const REFRESH_MS = 60_000;
 /** An amount as the gateway writes it, with all its decimals. */
 const AMOUNT = /(\d+)\.?(\d*) ([A-Z]{3})\b/;
+const DEVICE = /\d+-[0-9a-f]{64}/;
 
 /** @type {Record<string, (problem: string) => [label: string, href: string]>} Where staff fix each check's findings. */
 const PLACES = {
+  advances: (problem) => ["advance-device", to(["devices", problem.match(DEVICE)?.[0] ?? ""], {})],
   books: () => ["deed-days-close", to(["books", "days"], {})],
   fraud_rules: () => ["choose-rules", to(["rules"], {})],
   pool: (problem) => ["deed-provision", to(["do", "provision"], { currency: problem.match(AMOUNT)?.[3] })],
@@ -34,6 +36,7 @@ export function useStaffFindings() {
 
 /** @param {string} text */
 const forStaff = (text) => sentence(text
+  .replace(DEVICE, short)
   .replace(/\d{4}-\d\d-\d\d/g, shortDay)
   .replace(AMOUNT, (_, major, minor, currency) => money(Number(major + minor), currency)));
 

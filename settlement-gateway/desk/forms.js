@@ -20,6 +20,7 @@ export const FORMS = {
   "external-resolve": ["outcome"], "rails-on": [], "rails-off": [], "rates-refresh": [], "rates-accept": [], "plugins-on": [], "plugins-off": [],
   "rail-booking": ["rail", "currency", "type", ...MOVES, "charge_minor", "account", "provider_reference", "value_date"], "external-step": ["type", ...MOVES, "value_date"], "difference-close": [],
   "debts-charge": [], "debts-deny": [], "debts-pay": [], "debts-write-off": [], "cases-robbed": [], "cases-unblock": [], covers: ["ceiling_minor", "per_payer_minor"],
+  "covers-advance": ["advance_minor"], "covers-mark": [], "covers-unmark": [], "covers-write-off": [],
   "member-suspend": [], "member-resume": [], "members-write-off": ["amount_minor"], "settlement-confirm": [...MOVES, "statement_line"],
   "keys-end": [], "webhooks-replay": [], "webhooks-remove": [],
   grants: ["limit_minor", "cap_minor", "guarantee_minor", "expires_s", "claim_s", "credit", "bearer"], limits: ["limit_minor", "show_name"], "devices-label": ["label"], freezes: ["reason"],

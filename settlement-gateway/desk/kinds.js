@@ -5,7 +5,7 @@ import { at } from "/desk/address.js";
 /** What `POST /v1/operations` does, by its `kind`. */
 const OPERATIONS = ["withdraw", "transfer", "provision", "take_back", "pay_out", "recover", "write_off", "settle_window", "receive_window"];
 /** What the number in a path is, by the word before it. */
-const NAMED = { accounts: "account", devices: "author", cases: "author", days: "date", staff: "login", holders: "holder", clearings: "bank", tills: "till", keys: "program", webhooks: "webhook", reviews: "review", vouchers: "sheet", holds: "hold", rails: "rail", plugins: "plugin", "restore-tasks": "task" };
+const NAMED = { accounts: "account", devices: "author", cases: "author", covers: "author", days: "date", staff: "login", holders: "holder", clearings: "bank", tills: "till", keys: "program", webhooks: "webhook", reviews: "review", vouchers: "sheet", holds: "hold", rails: "rail", plugins: "plugin", "restore-tasks": "task" };
 /** A held payment is released or refused; the gateway has the same two verbs for every review. */
 const VERDICTS = { __proto__: null, "reviews-clear": "clear", "reviews-release": "clear", "reviews-confirm": "confirm", "reviews-refuse": "confirm" };
 /** Without a sum their limit follows the score. */
@@ -28,6 +28,8 @@ export function request(kind, parts) {
   if (kind === "members-write-off") return { path: at(["members", parts.member, "write-off"]), body: { ...parts, member: undefined } };
   if (kind.startsWith("member-")) return { path: at(["rails", `bank-${parts.member}`, kind === "member-suspend" ? "off" : "on"]), body: {} };
   if (kind.startsWith("debts-")) return { path: at(["debts", kind.replace("debts-", "")]), body: { entries: parts.entries?.split(";") ?? [] } };
+  if (kind === "covers-write-off") return { path: at(["covers", parts.author, "write-off"]), body: {} };
+  if (kind.startsWith("covers-")) return { path: at(["covers"]), body: { ...parts, agent: { "covers-mark": true, "covers-unmark": false }[kind] } };
   if (kind === "rail-booking") return { path: at(["rail-bookings"]), body: parts };
   if (kind === "difference-close") return { path: at(["rail-cases", parts.rail_case, "close"]), body: {} };
   if (kind === "restore-tasks-close") return { path: at(["restore-tasks", parts.task, "close"]), body: {} };
@@ -47,6 +49,11 @@ export function understand({ path, body, answer }) {
   if (of === "interbank-settlements") return { kind: "settlement-confirm", parts: { settlement: decodeURIComponent(id), ...parts } };
   if (of === "members") return { kind: `members-${verb}`, parts: { member: id, ...parts } };
   if (of === "rails" && /^bank-\d+$/.test(id)) return { kind: verb === "off" ? "member-suspend" : "member-resume", parts: { member: id.replace("bank-", "") } };
+  // A request that keeps the cover is named by what it changes.
+  if (of === "covers" && !("ceiling_minor" in parts)) {
+    if ("advance_minor" in parts) return { kind: "covers-advance", parts };
+    if ("agent" in parts) return { kind: parts.agent ? "covers-mark" : "covers-unmark", parts };
+  }
   if (of === "rail-bookings") return { kind: "rail-booking", parts };
   if (of === "rail-cases") return { kind: "difference-close", parts: { rail_case: decodeURIComponent(id) } };
   if (of === "external-payments") return { kind: `external-${verb === "steps" ? "step" : verb}`, parts: { external: decodeURIComponent(id), ...parts } };

@@ -21,6 +21,7 @@ export const useLast = (about) => useData(at(["change-requests"], { about, limit
 export const holdings = (owner) => [
   [say("balance"), money(owner.balance_minor, owner.currency)],
   [say("reserved"), money(owner.reserved_minor, owner.currency)],
+  [say("advance-lent-to"), owner.advance_minor > 0 && money(owner.advance_minor, owner.currency)],
   [say("pending"), owner.pending_minor > 0 && money(owner.pending_minor, owner.currency)],
   [say("owes"), owner.owes_minor > 0 && money(owner.owes_minor, owner.currency)],
 ];

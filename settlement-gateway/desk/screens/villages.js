@@ -2,6 +2,7 @@
 
 import { html } from "/page/vendor/preact.js";
 import { at, to } from "/desk/address.js";
+import { Agents } from "/desk/agents.js";
 import { useData } from "/desk/data.js";
 import { Facts, Moment, Title, given, short } from "/desk/parts.js";
 import { Parts, Table } from "/desk/table.js";
@@ -47,7 +48,7 @@ export function Villages({ place }) {
       href=${(/** @type {Summary} */ it) => to(["villages", it.name])} empty=${say("no-villages")} isPart=${Boolean(next || place.query.after)} />
     <${Parts} place=${place} next=${next} cursor="after" />
     ${villages.length > 0 && html`<p class="soft small">${say("village-legend")}</p>`}`;
-  return html`<${Title} text=${say("screen-villages")} /><p class="soft">${say("about-villages")}</p>${given(asked, draw)}`;
+  return html`<${Title} text=${say("screen-villages")} /><p class="soft">${say("about-villages")}</p>${given(asked, draw)}<${Agents} place=${place} />`;
 }
 
 /** @param {{ place: Place }} props */

@@ -83,3 +83,38 @@ fn staff_set_cover_pay_a_shop_and_close_a_covered_review() {
     maker.sees("₹500.00").unwrap();
     save_screenshot(&maker, "device-cover");
 }
+
+#[test]
+#[ignore = "browser: needs chromium"]
+fn staff_offer_an_advance_and_appoint_an_agent() {
+    let (desk, driver) = (BackOffice::open(), Driver::start().unwrap());
+    let (mut asha, _) = desk.enrol_customer("Asha", 11, 3_600);
+    let (agent, _) = desk.enrol_customer("सीता वस्त्रालय", 12, 3_600);
+    let pool = json!({ "kind": "provision", "currency": "INR", "amount_minor": 500_000 });
+    let _funded: Value = desk.client().post("/v1/operations", &pool).unwrap();
+    let cover = json!({ "author": agent.author.to_string(), "ceiling_minor": 200_000 });
+    let _covered: Value = desk.client().post("/v1/covers", &cover).unwrap();
+
+    let maker = desk.log_in(&driver, "meera", "reviewer", false);
+    let open = || maker.run(&format!("location.hash = '#/devices/{}'", agent.author)).unwrap();
+    open();
+    click_link(&maker, "Set advance");
+    maker.write("#field-advance_minor", "1500").unwrap();
+    maker.write("#field-why", "Pays suppliers").unwrap();
+    save_screenshot(&maker, "set-advance");
+    maker.press("Set advance").unwrap();
+    maker.sees("Done").unwrap();
+    open();
+    click_link(&maker, "Make a village agent");
+    maker.write("#field-why", "Agreement signed").unwrap();
+    maker.press("Make an agent").unwrap();
+    maker.sees("Done").unwrap();
+    desk.submit(&[asha.pay(&agent, 7_500).item]);
+    open();
+    maker.sees("₹1,500.00").unwrap();
+    maker.sees("₹2,000.00").unwrap();
+    save_screenshot(&maker, "device-advance");
+    click_link(&maker, "position");
+    maker.sees("₹75.00").unwrap();
+    save_screenshot(&maker, "agents");
+}
