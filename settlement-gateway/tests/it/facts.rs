@@ -1,6 +1,7 @@
 //! Checks that safety-critical changes made after the last backup, such as pauses and revocations,
 //! survive every kind of restore.
 
+mod advances;
 mod aliases;
 mod complaints;
 mod issuers;

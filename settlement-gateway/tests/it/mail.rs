@@ -25,6 +25,11 @@ fn carry(people: &Api, courier: &Person, parcel: &[Vec<u8>], reader: &Person) ->
     answers.iter().filter_map(|it| reader.read_notice(it)).collect()
 }
 
+/// Fetches a device's news, with a parcel of its own.
+pub fn news(people: &Api, device: &Person) -> Notice {
+    carry(people, device, &[device.dispatch(0, 1, Vec::new())], device).remove(0)
+}
+
 /// Mails one page of requests, and returns their answers.
 pub fn ask(people: &Api, courier: &Person, sender: &Person, requests: Vec<Request>) -> Vec<Answer> {
     let ids = Vec::from_iter(requests.iter().map(Request::id));

@@ -1,5 +1,6 @@
 //! Statement views: totals, paging, labels and files.
 
+mod agents;
 mod consents;
 mod gstr1;
 

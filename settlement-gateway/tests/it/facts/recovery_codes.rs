@@ -1,6 +1,7 @@
 //! Replacing a wallet with its recovery code.
 
 use super::Site;
+use crate::advances;
 use crate::client::Api;
 use crate::covers::{claim, double_spend, provision};
 use crate::desk::newcomers::join;
@@ -285,6 +286,21 @@ fn cover_moves_to_the_new_phone_once_the_pool_backs_both() {
         assert_eq!(staff.read("/v1/covers")["totals"]["INR"]["worst_case_minor"], 4_000);
         bank.set_cover(12, 0, None);
         assert_eq!(bank.cover(12)["status"], "withdrawn", "cover moves only once");
+        audited(staff);
+    });
+}
+
+#[test]
+fn new_phone_is_offered_the_advance_and_must_consent_again() {
+    Setup::default().run(|staff, people| {
+        let (bank, old) = (Bank(staff, &people), device(staff, 11));
+        bank.enrol(11, None);
+        provision(staff, 7_000);
+        advances::set(staff, &old, json!({ "ceiling_minor": 2_000, "advance_minor": 1_500 }));
+        assert_eq!(advances::consent(&people, &old, 1_500), Answer::Done);
+        bank.replace(11, 12);
+        let offer = bank.cover(12)["advance"].take();
+        assert_eq!([&offer["offered_minor"], &offer["agreed_minor"]], [1_500, 0]);
         audited(staff);
     });
 }

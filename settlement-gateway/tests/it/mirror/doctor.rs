@@ -27,13 +27,16 @@ fn command_status_and_metrics_agree_whether_running_or_stopped() {
     assert!(problems(&bank, "books").contains("cannot be read"));
     let (process, api) = bank.start();
     let running = examine(&bank);
-    assert_eq!(running["passed"], json!(["books", "jobs", "disks", "clock", "mesh", "pool"]));
+    assert_eq!(
+        running["passed"],
+        json!(["books", "jobs", "disks", "clock", "mesh", "pool", "advances"])
+    );
     assert_eq!(api.read("/v1/status")["findings"], running["findings"]);
     let metrics = String::from_utf8(api.download("/metrics")).unwrap();
     assert!(metrics.contains("doctor_findings{check=\"staff\"} 1"), "{metrics}");
     process.terminate().unwrap();
     let stopped = examine(&bank);
-    assert_eq!(stopped["passed"], json!(["books", "disks", "clock", "mesh", "pool"]));
+    assert_eq!(stopped["passed"], json!(["books", "disks", "clock", "mesh", "pool", "advances"]));
     assert_eq!(stopped["findings"], running["findings"]);
 
     bank.set("staff_day_max = 'none'");
