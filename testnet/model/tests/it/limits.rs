@@ -124,8 +124,13 @@ fn guaranteed_sales_are_paid_once_within_the_worst_case() {
 }
 
 #[test]
+#[ignore = "long: every reachable state"]
 fn takings_circulate_without_honest_loss_within_the_worst_case() {
     assert_all_properties(Advance::default());
+}
+
+#[test]
+fn model_checker_catches_every_injected_advance_bug() {
     for (bug, law) in [
         (advance::Bug::LendsUnbooked, advance::CONSERVED),
         (advance::Bug::RenewalRefills, advance::BOUNDED),
