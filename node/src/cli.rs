@@ -177,7 +177,7 @@ enum Command {
         /// Limit to request from the bank, such as 1500.
         amount: Option<String>,
     },
-    /// Show which offline sales your bank guarantees.
+    /// Show which offline sales your bank guarantees, and agree to an advance.
     ///
     /// The bank pays a guaranteed sale even if its payer spent the same money twice. This device
     /// claims it by itself, over its own connection or through a courier.

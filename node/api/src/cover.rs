@@ -34,6 +34,18 @@ pub struct CoverStatus {
     pub claims_due: u64,
     /// Whether the device refuses sales that are not guaranteed.
     pub guaranteed_only: bool,
+    /// The most that the bank offers to lend, so that guaranteed sales can be spent offline.
+    #[serde(default)]
+    pub advance_offered_minor: u64,
+    /// The most that the owner has agreed to borrow. The lower of the two amounts applies.
+    #[serde(default)]
+    pub advance_minor: u64,
+    /// Whether the bank has yet to confirm the owner's last decision.
+    #[serde(default)]
+    pub advance_pending: bool,
+    /// Whether the bank has marked the account as a village agent.
+    #[serde(default)]
+    pub agent: bool,
 }
 
 /// Changes the device's cover (`POST /v1/cover`). Give one of the fields.
@@ -44,6 +56,9 @@ pub struct CoverChange {
     /// Whether to refuse sales that are not guaranteed.
     #[serde(default)]
     pub guaranteed_only: Option<bool>,
+    /// The most that the owner agrees to borrow as an advance. Zero withdraws her consent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub advance_minor: Option<u64>,
     /// The bank's response to a [`CoverRequest`] that the caller has sent for the device.
     #[serde(default)]
     pub response: Option<CoverResponse>,
@@ -83,6 +98,22 @@ pub struct PaymentCover {
     /// lack of it.
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub needs_funds: bool,
+    /// Present if the payment is an exchange of cash with a village agent, and so neither a sale nor
+    /// spending.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "describe", schema(inline))]
+    pub cash: Option<Cash>,
+}
+
+/// The direction of cash, as the agent's customer sees it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum Cash {
+    /// She pays the agent, who gives her cash.
+    Out,
+    /// She gives cash to the agent, who pays her.
+    In,
 }
 
 /// A [`Payment`] with its cover, as the API returns it.

@@ -12,7 +12,7 @@ use hundi_service::flow::{FlowHandler, Task};
 use hundi_service::routes::{self, DeviceView, Driver, DriverRoute, QueryHandler, named};
 use hundi_service::village_box::BoxName;
 use hundi_service::wallet::{self, Order};
-use hundi_service::{Refusal, app, codes};
+use hundi_service::{Refusal, app, cash, codes};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -63,7 +63,8 @@ impl<'a> Device<'a> {
             DriverRoute::History => json_response(&wallet::covered_history(engine, store)),
             DriverRoute::Request => {
                 let hints = self.member.boxes().take(1).map(BoxName::hint).collect();
-                let request = self.execute_order(wallet::request(parse_body(body)?, hints)?)?;
+                let body = cash::mark_request(engine.advance().is_agent, parse_body(body)?);
+                let request = self.execute_order(wallet::request(body, hints)?)?;
                 let uri = wallet::link(self.member.engine(), self.log.store, &request, self.origin);
                 json_response(&Request { uri, ..wallet::shown(&request, false) })
             }

@@ -2,6 +2,7 @@
 //! The caller sends the requests.
 
 use crate::Refusal;
+use crate::money::show;
 use data_encoding::BASE64;
 use hundi_api::cover::{
     CoverChange, CoverQuery, CoverRequest, CoverResponse, CoverStatus, PaymentCover,
@@ -10,6 +11,8 @@ use hundi_engine::cover::GuaranteeStatus;
 use hundi_engine::wallet::PaymentView;
 use hundi_engine::{Control, Engine};
 use hundi_ledger::cover::{ClaimError, Cover};
+use hundi_ledger::money::Amount;
+use hundi_ledger::replica::Shelf;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -20,6 +23,10 @@ pub const ROUTE: &str = "/v1/account/cover";
 pub fn status(engine: &Engine, now: u32) -> CoverStatus {
     let (view, mut status) = (engine.cover(now), CoverStatus::default());
     status.guaranteed_only = view.is_guaranteed_only;
+    let advance = engine.advance();
+    (status.advance_offered_minor, status.advance_minor) =
+        (advance.offered.minor(), advance.agreed.minor());
+    (status.advance_pending, status.agent) = (advance.is_pending, advance.is_agent);
     let Some(cover) = view.cover else { return status };
     status.active = view.is_active;
     status.currency = Some(cover.currency.code());
@@ -38,17 +45,40 @@ pub fn status(engine: &Engine, now: u32) -> CoverStatus {
 }
 
 /// Returns the instruction that carries out a change (`POST /v1/cover`).
-pub(crate) fn change(engine: &Engine, change: CoverChange) -> Result<Control, Refusal> {
+pub(crate) fn change(
+    engine: &Engine,
+    shelf: &dyn Shelf,
+    change: CoverChange,
+) -> Result<Control, Refusal> {
     let device = engine.own_author().ok_or_else(Refusal::not_joined)?;
-    match (change.guaranteed_only, change.response) {
-        (Some(is_on), None) => Ok(Control::GuaranteedOnly { is_on }),
-        (None, Some(response)) => {
+    match (change.guaranteed_only, change.advance_minor, change.response) {
+        (Some(is_on), None, None) => Ok(Control::GuaranteedOnly { is_on }),
+        (None, Some(minor), None) => consent(engine, shelf, minor),
+        (None, None, Some(response)) => {
             let is_own = |control: &Control| matches!(control, Control::Cover { record, .. } if Cover::verify(record, engine.replica().trust(), &device).is_some());
             let refusal = "this is not your bank's cover for this device, or the device has yet to sync with the bank";
             apply(&response).filter(is_own).ok_or_else(|| Refusal::input(refusal))
         }
-        _ => Err(Refusal::input("give either `guaranteed_only` or `response`")),
+        _ => Err(Refusal::input("give one of `guaranteed_only`, `advance_minor` and `response`")),
     }
+}
+
+fn consent(engine: &Engine, shelf: &dyn Shelf, minor: u64) -> Result<Control, Refusal> {
+    let (advance, up_to) = (engine.advance(), Amount::new(minor).map_err(Refusal::input)?);
+    if up_to == advance.agreed {
+        return Ok(Control::Notes { writes: Vec::new(), changed: Vec::new() });
+    }
+    if up_to <= advance.offered {
+        return Ok(Control::Advance { up_to });
+    }
+    let detail = match engine.currency(shelf).filter(|_| !advance.offered.is_zero()) {
+        Some(currency) => {
+            let most = show(advance.offered.minor(), currency);
+            format!("your bank offers an advance of at most {most}: agree to that, or to less")
+        }
+        None => "no offer of an advance has reached this device: ask your bank".to_owned(),
+    };
+    Err(Refusal::conflict(detail).because(Some("amount")))
 }
 
 /// Returns the device's next request to [`ROUTE`].

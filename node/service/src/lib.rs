@@ -9,6 +9,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 pub mod app;
+pub mod cash;
 pub mod codes;
 pub mod cover;
 pub mod duration;

@@ -27,7 +27,7 @@ fn render(report: &mail::Report) -> Option<Report> {
     let (kind, about) = match &report.request {
         Request::Complaint { payment, .. } => ("complaint", payment.clone()),
         Request::Lost(device) => ("lost", device.to_string()),
-        Request::Claim { .. } | Request::Resubmit { .. } => return None,
+        Request::Claim { .. } | Request::Resubmit { .. } | Request::Advance(_) => return None,
     };
     let status = match report.answer {
         Answer::Later => "waiting",

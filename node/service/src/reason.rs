@@ -105,6 +105,29 @@ pub(crate) fn pay_error_message(error: &PayError, request: &PaymentRequest, now:
     }
 }
 
+/// Formats the error of a payment that exceeds the limit of a device with an advance. That limit is
+/// the lower of its grants and of its owner's money and guaranteed sales.
+pub(crate) fn advance_message(
+    error: &PayError,
+    engine: &Engine,
+    shelf: &dyn Shelf,
+    request: &PaymentRequest,
+    now: u32,
+) -> Option<String> {
+    let PayError::Limit { left } = *error else { return None };
+    let balance = engine.balance(now, shelf).filter(|_| engine.advance().is_binding)?;
+    let offered: u64 = balance.grants.iter().map(|it| it.left.minor()).sum();
+    Some(if balance.withheld.is_zero() || left.minor() < offered {
+        pay_error_message(&PayError::Limit { left: left.min(balance.in_parts) }, request, now)
+    } else {
+        format!(
+            "your own offline money and your guaranteed sales come to {}: pay at most that, sell \
+             more first, or connect to your bank",
+            show(offered, request.currency)
+        )
+    })
+}
+
 /// Returns the stable code of a payment error, if it has one of its own.
 pub(crate) fn pay_error_code(error: &PayError) -> Option<&'static str> {
     Some(match error {

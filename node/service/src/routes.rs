@@ -135,7 +135,7 @@ pub fn all<D: Driver>(driver: D) -> D {
             Ok(cover::status(it.engine, it.now))
         })
         .control("/v1/cover", "Refuse sales beyond the cover, or update it", |it, change| {
-            cover::change(it.engine, change)
+            cover::change(it.engine, it.shelf, change)
         })
         .read("/v1/cover/request", "Get the device's next request about its cover", |it, ()| {
             Ok(cover::request(it.engine))

@@ -6,10 +6,11 @@ use crate::pager::Pager;
 use crate::pasted;
 use crate::payment::{self, first_part, is_payer_proven};
 use crate::reason::{
-    UNFUNDED, needs_funds, pay_error_code, pay_error_message, reason, request_error_code,
+    UNFUNDED, advance_message, needs_funds, pay_error_code, pay_error_message, reason,
+    request_error_code,
 };
 use crate::village_box::BoxName;
-use crate::{Refusal, app, cover};
+use crate::{Refusal, app, cash, cover};
 use core::ops::Range;
 use data_encoding::HEXLOWER;
 use hundi_api::cover::{CoveredHistory, CoveredPayment};
@@ -391,8 +392,9 @@ pub fn pay(
                 search_s: None,
             }),
             Err(error) => {
-                let refusal = Refusal::conflict(pay_error_message(&error, &asked, now));
-                Err(refusal.because(pay_error_code(&error)))
+                let said = advance_message(&error, engine, shelf, &asked, now);
+                let said = said.unwrap_or_else(|| pay_error_message(&error, &asked, now));
+                Err(Refusal::conflict(said).because(pay_error_code(&error)))
             }
         });
     // Store the payee's bank-signed record first, so that the history shows their name.
@@ -419,7 +421,13 @@ pub fn refund(body: Refund) -> Result<Order<Signed>, Refusal> {
             let original = engine.payment(&payment, shelf);
             let (said, code) = match error {
                 RefundError::Already { .. } => (error.to_string(), Some("refunded")),
-                RefundError::Funds { .. } => (error.to_string(), Some("funds")),
+                RefundError::Funds { left } => (
+                    format!(
+                        "with an advance, you can refund at most {left} minor units now: refund \
+                         less, or try again when more of your sales are paid"
+                    ),
+                    Some("funds"),
+                ),
                 RefundError::Sum { .. } => (error.to_string(), Some("amount")),
                 RefundError::Unknown if original.is_some() => {
                     (NOT_REFUNDABLE.to_owned(), Some("not-refundable"))
@@ -493,6 +501,7 @@ fn covered_row(engine: &Engine, shelf: &dyn Shelf, view: &PaymentView) -> Covere
     cover.shortfall_minor = left_out.filter(|it| *it > 0);
     cover.signed_at = Some(view.signed_at.into()).filter(|at| at + CLOCK_ERROR_SECONDS < row.time);
     cover.needs_funds = needs_funds(engine, shelf, view);
+    cover.cash = cash::of(engine.advance().is_agent, &row);
     if cover.needs_funds && view.state == PaymentState::Rejected {
         row.reason = Some(UNFUNDED.to_owned());
     }

@@ -156,6 +156,8 @@ async fn request(
     State(app): App,
     Body(body): Body<NewPaymentRequest>,
 ) -> Result<Json<Request>, ApiError> {
+    let is_agent = app.daemon.ask(|engine, _| engine.advance().is_agent).await?;
+    let body = hundi_service::cash::mark_request(is_agent, body);
     let ble = body.ble;
     let invitation = ble.then(|| app.daemon.invitation()).transpose()?;
     let addresses = app.daemon.listening().await?;

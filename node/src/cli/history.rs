@@ -42,7 +42,8 @@ pub(super) fn history(client: &Client, is_own_json: bool) -> Result<Report, Fail
         };
         let about = match party {
             Some(party) => {
-                format!("{:<7} {direction} {party}  {}", row.kind, sanitise(&row.memo, TEXT_MAX))
+                let kind = covered.cover.cash.map_or(&*row.kind, |_| "cash");
+                format!("{kind:<7} {direction} {party}  {}", sanitise(&row.memo, TEXT_MAX))
             }
             None if row.asked_minor.is_none() => row.kind.clone(),
             None => "limit request".to_owned(),

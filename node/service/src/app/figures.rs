@@ -59,7 +59,9 @@ pub(super) fn balance(device: &DeviceView<'_>, stored: &Value) -> Result<WalletB
         // Sales that she has spent, or can spend, are no longer coming.
         let overdrawn = spent.saturating_sub(had.unwrap_or(0));
         let offered = balance.can_pay_minor.saturating_sub(known.unwrap_or(0));
-        balance.owed_minor = sum([balance.owed_minor, overdrawn.saturating_sub(balance.coming_minor)]);
+        // Sales can settle after the notice whose figure lacks them.
+        let repaid = sum([balance.coming_minor, received.settled_since_news]);
+        balance.owed_minor = sum([balance.owed_minor, overdrawn.saturating_sub(repaid)]);
         balance.coming_minor = balance.coming_minor.saturating_sub(sum([overdrawn, offered]));
     }
     balance.offline = offline;
@@ -199,6 +201,8 @@ struct Received {
     credited: u64,
     /// The credited payments that were made after the bank's notice.
     after_news: u64,
+    /// The earlier ones that the device has seen settle since. The notice may or may not include them.
+    settled_since_news: u64,
     /// What is on its way to the bank or between banks, or due under cover.
     pending: u64,
     /// The whole amounts of the payments that their payers owe.
@@ -216,6 +220,11 @@ impl Received {
                 PaymentState::Settled if news_at.is_some_and(|it| it < made_at) => {
                     &mut all.after_news
                 }
+                PaymentState::Settled
+                    if news_at.is_some() && news_at <= entry.outcome_at.map(u64::from) =>
+                {
+                    &mut all.settled_since_news
+                }
                 // Nothing backs a refund from an account until the bank has paid it.
                 PaymentState::Received if !entry.is_unpromised => &mut all.pending,
                 PaymentState::Rejected | PaymentState::Lapsed if is_guaranteed() => {
@@ -232,7 +241,7 @@ impl Received {
             credited: offline.received_settled_minor.saturating_sub(uncredited),
             after_news: all.after_news.saturating_sub(uncredited),
             pending: all.pending.saturating_add(uncredited),
-            debts: all.debts,
+            ..all
         }
     }
 }

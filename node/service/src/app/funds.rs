@@ -57,7 +57,8 @@ async fn shortfall(host: &Host, minor: u64) -> Result<u64, WalletError> {
     let account = fetch_account(host, None).await?;
     // Whatever reaches the account first repays its advances.
     let devices = account["devices"].as_array().into_iter().flatten();
-    let needed = devices.filter_map(|it| it["advance_minor"].as_u64()).fold(minor, u64::saturating_add);
+    let needed =
+        devices.filter_map(|it| it["advance_minor"].as_u64()).fold(minor, u64::saturating_add);
     Ok(needed.saturating_sub(account["balance_minor"].as_u64().unwrap_or(0)))
 }
 

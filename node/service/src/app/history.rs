@@ -1,11 +1,10 @@
 //! The one history: the device's own payments and the account's, each once, and their events.
 
 use super::{lines, text};
-use crate::Refusal;
 use crate::flow::Host;
 use crate::pager::Pager;
 use crate::routes::DeviceView;
-use crate::wallet;
+use crate::{Refusal, cash, wallet};
 use hundi_api::app::{
     AccountDetails, ListQuery, Source, WalletError, WalletEvent, WalletEvents, WalletPayment,
     WalletPayments,
@@ -202,6 +201,7 @@ struct AccountRows {
     /// The refunded amount of each line.
     returned: SortedMap<String, u64>,
     currency: String,
+    is_agent: bool,
 }
 
 impl AccountRows {
@@ -211,6 +211,7 @@ impl AccountRows {
         all.order_by(|it| Reverse((lines::time(it), it["position"].as_u64().unwrap_or(u64::MAX))));
         let currency = device.engine.currency(device.shelf).map(|it| it.code()).unwrap_or_default();
         let (mut rows, mut sales) = (Self { currency, ..Self::default() }, SortedMap::new());
+        rows.is_agent = device.engine.advance().is_agent;
         for line in all {
             let state = lines::state(&line);
             if let Some(original) = text(&line["refund_of"]).filter(|_| state == "settled") {
@@ -253,6 +254,14 @@ impl AccountRows {
             whole.id = part.id;
             whole.amount_minor = whole.amount_minor.saturating_add(part.amount_minor);
             whole.returned_minor = whole.returned_minor.saturating_add(part.returned_minor);
+        }
+        let AccountDetails { hold, voucher, step, .. } = &newest.details;
+        let is_rail = newest.row.whole.as_ref().is_some_and(|it| it.method == Method::Rail);
+        // Lines from notices and receipts lack the bank's mark.
+        if parts.iter().any(|it| it["is_cash"] == true) {
+            newest.row.cover.cash = cash::direction(self.is_agent, &newest.row.payment);
+        } else if hold.is_none() && voucher.is_none() && step.is_none() && !is_rail {
+            newest.row.cover.cash = cash::of(self.is_agent, &newest.row.payment);
         }
         Some(newest)
     }

@@ -6,7 +6,7 @@ use super::{funds, lines, submissions, update};
 use crate::flow::{Guard, Host, Task};
 use crate::money::show;
 use crate::routes::DeviceView;
-use crate::{Refusal, payment_route, wallet};
+use crate::{Refusal, cash, payment_route, wallet};
 use hundi_api::app::{
     NewPayment, NewRefund, PaymentResult, RoutePreference, Source, Submission, SubmissionResult,
     SubmissionStatus, WalletError,
@@ -129,7 +129,7 @@ async fn read_request(host: &Host, uri: &str) -> Result<PaymentRequest, Refusal>
 
 async fn pay_once(
     host: &Host,
-    body: Pay,
+    mut body: Pay,
     route: RoutePreference,
     key: Option<String>,
 ) -> Result<PaymentResult, WalletError> {
@@ -140,6 +140,9 @@ async fn pay_once(
     let key = key.as_ref();
     if let Some(payment) = key.and_then(Key::payment) {
         return resume(host, Some(&request), payment).await;
+    }
+    if body.memo.is_none() {
+        body.memo = host.read(|it| Ok(cash::payment_memo(it.engine))).await?;
     }
     let _sale = host.lock(format!("request/{id}")).await;
     let mut is_online = key.is_some_and(Key::is_online);
