@@ -16,8 +16,10 @@ pub const CURRENCY: &str = "INR";
 pub fn open_account(bank: &Client, name: &str, fund_minor: u64) -> Result<String> {
     let Account { account, .. } =
         bank.post("/v1/accounts", &json!({ "name": name, "currency": CURRENCY }))?;
-    let deposit = json!({ "amount_minor": fund_minor });
-    bank.post::<Value>(&format!("/v1/accounts/{account}/fund"), &deposit)?;
+    if fund_minor > 0 {
+        let deposit = json!({ "amount_minor": fund_minor });
+        bank.post::<Value>(&format!("/v1/accounts/{account}/fund"), &deposit)?;
+    }
     Ok(account)
 }
 

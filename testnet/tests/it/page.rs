@@ -231,9 +231,9 @@ async fn demo_pays_offline_and_detects_double_spend() {
             window.sees("Hold this").unwrap();
         };
         phones(3);
-        for phone in [ravi, saraswati, meena] {
+        for (phone, limit) in [(ravi, "₹0"), (saraswati, "₹1,000"), (meena, "₹1,000")] {
             at(phone);
-            window.sees("₹1,000 until").unwrap();
+            window.sees(&format!("{limit} until")).unwrap();
             window.has_name().unwrap();
         }
         at(None);
@@ -258,16 +258,31 @@ async fn demo_pays_offline_and_detects_double_spend() {
             let count = "return document.querySelectorAll('li.done').length";
             window.until(|| Ok(window.run(count)? == steps), "steps that are ticked").unwrap();
         };
-        ticked(3);
+        ticked(2);
         save_screenshot(&window, "table");
-        flip("bank");
+
+        // Ravi has no money of his own, and pays his supplier with that sale.
+        ask(meena, &["1", "0"]);
         at(ravi);
+        tap_here("Next customer");
+        window.sees("₹10 until").unwrap();
+        tap_here("Pay somebody");
+        scan(ravi, "Scan Meena's Fruit");
+        tap_here("Pay ₹10");
+        tap_here("Done");
+        at(meena);
+        window.sees("from Ravi's Tea").unwrap();
+        at(None);
+        ticked(3);
+        save_screenshot(&window, "table-supplier");
+        flip("bank");
+        at(meena);
         window.sees("●●●").unwrap();
         tap_here("Next customer");
         at(saraswati);
         tap_here("Done");
         at(None);
-        window.sees("Payments settled: 1").unwrap();
+        window.sees("Payments settled: 2").unwrap();
 
         // Double-spend in two disconnected villages. Meena's phone then carries the payment from
         // the village without a bank to the bank.
@@ -305,7 +320,7 @@ async fn demo_pays_offline_and_detects_double_spend() {
         window.sees("Saraswati promised the same money twice").unwrap();
         ticked(8);
         window.sees("Both shops are paid").unwrap();
-        window.sees("Payments settled: 3").unwrap();
+        window.sees("Payments settled: 4").unwrap();
         window.sees("Box: empty").unwrap();
         flip("road");
         save_screenshot(&window, "table-caught");

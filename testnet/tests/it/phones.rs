@@ -2,6 +2,7 @@
 //! paying through the bank, and paying offline by QR code. Run `hundi-testnet page` first, as
 //! `testnet/test.sh` does.
 
+mod advance;
 mod alerts;
 mod aliases;
 mod app;

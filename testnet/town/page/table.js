@@ -95,7 +95,7 @@ addEventListener("message", ({ source, origin, data }) => {
   }
 });
 
-/** How many steps are done, and how many payments Ravi had when the road was closed. The server keeps a copy for the next page. */
+/** How many steps are done, and how many payments Ravi and Meena had when the road was closed. The server keeps a copy for the next page. */
 let story;
 
 /** Ticks off what has happened, and rings where the next thing is done. */
@@ -103,21 +103,21 @@ function guide({ phones, bank, road, settled, cases, story: saved }) {
   story ??= { ...saved };
   const glass = (number) => frames.get(number)?.scans.firstChild ?? frames.get(number)?.glass;
   const sale = (shop, payer, before) => phones[shop].paid <= before && glass(frames.get(shop).shows ? payer : shop);
-  if (road) story.before = phones[RAVI].paid ?? story.before;
+  if (road) Object.assign(story, { before: phones[RAVI].paid ?? story.before, supplied: phones[MEENA].paid ?? story.supplied });
   const steps = [
     [!bank, byId("bank")],
-    [frames.get(RAVI).shows || phones[RAVI].paid > 0, glass(RAVI)],
-    [phones[RAVI].paid > 0, glass(SARASWATI)],
+    [phones[RAVI].paid > 0, sale(RAVI, SARASWATI, 0)],
+    [phones[MEENA].paid > 0 || settled > 0, sale(MEENA, RAVI, 0)],
     [settled > 0, byId("bank")],
     [!road, byId("road").lastElementChild],
     [phones.length > COPY, byId("copy")],
-    [phones[RAVI].paid > story.before && phones[MEENA].paid > 0, sale(RAVI, SARASWATI, story.before) || sale(MEENA, COPY, 0)],
+    [phones[RAVI].paid > story.before && phones[MEENA].paid > story.supplied, sale(RAVI, SARASWATI, story.before) || sale(MEENA, COPY, story.supplied)],
     [cases?.length > 0, byId("courier")],
   ];
   while (steps[story.done]?.[0]) story.done += 1;
   if (cases?.length > 0) story.done = steps.length;
   story.done = Math.max(story.done, saved.done);
-  if (story.done > saved.done || story.before > saved.before) post("/story", story);
+  if (story.done > saved.done || story.before > saved.before || story.supplied > saved.supplied) post("/story", story);
   document.querySelectorAll("li").forEach((step, at) => Object.assign(step, { className: at < story.done ? "done" : "", ariaCurrent: at === story.done ? "step" : null }));
   const here = steps[story.done]?.[1];
   document.querySelectorAll(".here").forEach((it) => it !== here && it.classList.remove("here"));

@@ -1,10 +1,11 @@
 //! The playground (`hundi-testnet try`): a web page with real wallets in two villages and a bank.
 //! Its controls disconnect the bank, send a courier or clone a phone.
 
+use crate::town::cover;
 use crate::town::paths::Binaries;
 use crate::town::process::run_json;
 use crate::town::responses::History;
-use crate::town::world::{CURRENCY, Place, World, give_cover, own_address};
+use crate::town::world::{CURRENCY, Place, World, own_address};
 use anyhow::{Context, Result};
 use axum::extract::State;
 use axum::http::{StatusCode, header};
@@ -12,7 +13,9 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use hundi_api::cover::CoverStatus;
+use hundi_api::wallet::Balance;
 use hundi_kit::staff;
+use hundi_kit::wait::poll_until;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::net::SocketAddr;
@@ -33,8 +36,11 @@ const COURIER: usize = 2;
 const BOX: usize = PEOPLE.len();
 const FUND_MINOR: u64 = 500_000;
 const LIMIT_MINOR: u64 = 100_000;
+/// The shop that starts without money, and has an advance to spend its takings.
+const RAVI: usize = 0;
+const ADVANCE_MINOR: u64 = 2 * LIMIT_MINOR;
 /// The shops' devices, and their cover. A quarter of it guarantees one payer's whole limit.
-const SHOPS: [usize; 2] = [0, COURIER];
+const SHOPS: [usize; 2] = [RAVI, COURIER];
 const COVER_MINOR: u64 = 4 * LIMIT_MINOR;
 const VALLEY: Place = Place::At("valley");
 const HILL: Place = Place::At("hill");
@@ -75,6 +81,9 @@ struct Story {
     done: usize,
     /// Number of payments that Ravi had when the road was closed.
     before: usize,
+    /// The same for Meena.
+    #[serde(default)]
+    supplied: usize,
 }
 
 /// Location of the phone that carries payments between the remote village and the bank.
@@ -250,18 +259,23 @@ impl PlaygroundState {
             courier: CourierLocation::Home,
             story: Story::default(),
         };
-        for device in &state.world.devices[..BOX] {
+        for (at, device) in state.world.devices[..BOX].iter().enumerate() {
             let bank = state.world.gateway.client();
-            let account = staff::open_account(bank, &device.name, FUND_MINOR)?;
+            let account =
+                staff::open_account(bank, &device.name, if at == RAVI { 0 } else { FUND_MINOR })?;
             let limit = json!({ "limit_minor": LIMIT_MINOR, "show_name": true });
             staff::set_limit(bank, &account, &device.identity, limit)?;
             state.accounts.push((account, device.name.clone()));
         }
         for shop in SHOPS {
             let author = &state.world.devices[shop].identity.author;
-            give_cover(state.world.gateway.client(), author, CURRENCY, COVER_MINOR)?;
+            let amounts = [COVER_MINOR, if shop == RAVI { ADVANCE_MINOR } else { 0 }];
+            cover::give(state.world.gateway.client(), (author, CURRENCY), amounts, false)?;
         }
         state.update_connectivity()?;
+        let ravi = state.world.devices[RAVI].client()?;
+        cover::accept_advance(ravi, ADVANCE_MINOR)?;
+        poll_until("Ravi's limit", || Ok(ravi.get::<Balance>("/v1/balance")?.withheld_minor > 0))?;
         Ok(state)
     }
 

@@ -3,6 +3,7 @@
 //! faults, [`tcp_proxy`] cuts connections, and [`postgres`] runs a temporary database. A run prints
 //! [`progress`] and ends in a [`report`] of its [expectations](expect).
 
+pub(crate) mod cover;
 pub mod disk;
 pub mod expect;
 pub mod postgres;

@@ -26,7 +26,9 @@ impl Shared {
             network.topology.check_new_node(&name)?;
             let Node { bank, village, online, limit_minor, cover_minor, account, .. } = lost;
             let new = Node { name, bank, village, online, account, ..Node::default() };
-            setup::add_phone(network, Node { limit_minor, cover_minor, ..new })?;
+            let Node { advance_minor, is_agent, .. } = lost;
+            let new = Node { limit_minor, cover_minor, advance_minor, is_agent, ..new };
+            setup::add_phone(network, new)?;
             network.topology.nodes[at].stopped = true;
             Ok((network.topology.nodes.len() - 1, lost.author))
         })?;

@@ -116,6 +116,8 @@ struct Device {
     balance: Option<Spanned<toml::Value>>,
     limit: Option<Spanned<toml::Value>>,
     cover: Option<Spanned<toml::Value>>,
+    advance: Option<Spanned<toml::Value>>,
+    agent: Option<Spanned<bool>>,
 }
 
 /// An error in a scenario, with the range of bytes that it refers to.
@@ -169,9 +171,13 @@ fn build(scenario: Scenario, text: &str) -> Result<Topology, Mistake> {
     let people = scenario.people.iter().map(|it| (Kind::Phone, it));
     for (kind, device) in people.chain(scenario.boxes.iter().map(|it| (Kind::Box, it))) {
         let mut node = place(&topology, kind, device)?;
-        match (kind, device.balance.as_ref().or(device.limit.as_ref()).or(device.cover.as_ref())) {
+        let amounts = [&device.balance, &device.limit, &device.cover, &device.advance];
+        let spans = amounts.into_iter().flatten().map(Spanned::span);
+        match (kind, spans.chain(device.agent.as_ref().map(Spanned::span)).next()) {
             (Kind::Phone, _) => fund(&mut node, device, currency, text)?,
-            (_, Some(amount)) => return Err(at(amount)("a box holds no money: remove this")),
+            (_, Some(span)) => {
+                return Err(Mistake(span, "a box holds no money: remove this".to_owned()));
+            }
             _ => {}
         }
         topology.nodes.push(node);
@@ -206,7 +212,7 @@ fn place(topology: &Topology, kind: Kind, device: &Device) -> Result<Node, Mista
     Ok(Node { name, kind, bank, village: Some(village.to_owned()), online, ..Node::default() })
 }
 
-/// Sets a phone's opening balance, offline limit and cover.
+/// Sets a phone's opening balance, offline limit, cover and advance, and its mark as an agent.
 fn fund(node: &mut Node, device: &Device, currency: Currency, text: &str) -> Result<(), Mistake> {
     let parse = |amount: &Spanned<toml::Value>| {
         // Read numbers from the source text, so that they never pass through floating point.
@@ -214,15 +220,42 @@ fn fund(node: &mut Node, device: &Device, currency: Currency, text: &str) -> Res
         let parsed = money::parse_amount(amount.get_ref().as_str().unwrap_or(&written), currency);
         parsed.map(|it| it.minor()).map_err(at(amount))
     };
-    let [balance, limit] = defaults(currency);
+    let [balance, default_limit] = defaults(currency);
     let balance = device.balance.as_ref().map_or(Ok(balance), parse)?;
-    let limit = device.limit.as_ref().map_or(Ok(limit.min(balance)), parse)?;
+    let limit = device.limit.as_ref().map_or(Ok(default_limit.min(balance)), parse)?;
     if let Some(given) = device.limit.as_ref().filter(|_| limit > balance) {
         let balance = money::show(balance, currency);
         return Err(at(given)(format!("the limit is part of the balance: use at most {balance}")));
     }
     (node.opening_balance_minor, node.limit_minor) = (balance, limit);
     node.cover_minor = device.cover.as_ref().map_or(Ok(0), parse)?;
+    node.advance_minor = device.advance.as_ref().map_or(Ok(0), parse)?;
+    if let Some(agent) = device.agent.as_ref().filter(|it| *it.get_ref()) {
+        if node.cover_minor == 0 {
+            return Err(at(agent)("an agent needs cover: add `cover`"));
+        }
+        node.is_agent = true;
+    }
+    let Some(advance) = device.advance.as_ref().filter(|_| node.advance_minor > 0) else {
+        return Ok(());
+    };
+    if node.cover_minor == 0 {
+        return Err(at(advance)("an advance needs cover: add `cover`, of at least as much"));
+    }
+    if node.advance_minor > node.cover_minor {
+        let cover = money::show(node.cover_minor, currency);
+        return Err(at(advance)(format!(
+            "an advance cannot exceed the cover: use at most {cover}"
+        )));
+    }
+    // An advance raises a limit, so even an empty account needs one.
+    match &device.limit {
+        _ if limit > 0 => {}
+        Some(given) => {
+            return Err(at(given)("an advance raises the limit: remove this limit of 0"));
+        }
+        None => node.limit_minor = default_limit,
+    }
     Ok(())
 }
 
@@ -259,6 +292,11 @@ mod tests {
             ("", "[[boxes]]\nname = 'b'\nlimit = 1", "line 6: a box holds no money"),
             ("", "[[boxes]]\nname = 'b'\ncover = 1", "line 6: a box holds no money"),
             ("", "cover = -1", "line 4: "),
+            ("", "advance = 5", "line 4: an advance needs cover"),
+            ("", "cover = 4\nadvance = 5", "line 5: an advance cannot exceed the cover"),
+            ("", "limit = 0\ncover = 5\nadvance = 5", "line 4: an advance raises the limit"),
+            ("", "agent = true", "line 4: an agent needs cover"),
+            ("", "[[boxes]]\nname = 'b'\nagent = true", "line 6: a box holds no money"),
             ("clearing = 'post'", "", "line 1: unknown variant `post`"),
             ("clearing = 'shards'\ncap = 5", "", "line 2: only members have a cap"),
             ("currency = 'ZZZ'", "", "line 1: "),

@@ -4,10 +4,10 @@
 use super::nodes::{Network, remove_dir};
 use super::topology::{Kind, Node};
 use super::{in_parallel, villages};
+use crate::town::cover;
 use crate::town::expect::wait_until;
 use crate::town::process::run_json;
 use crate::town::responses::Balance;
-use crate::town::world::give_cover;
 use anyhow::{Context, Result, ensure};
 use hundi_api::cover::CoverStatus;
 use hundi_api::mail::MailStatus;
@@ -168,20 +168,34 @@ fn enrol(network: &Network, at: usize) -> Result<()> {
 
 fn give_limit(network: &Network, at: usize) -> Result<()> {
     let (node, currency) = (&network.topology.nodes[at], &network.topology.currency);
+    // The limit follows the consent to an advance, so that its first halves include that.
+    set_limit(network, at, if node.advance_minor > 0 { 0 } else { node.limit_minor })?;
+    if node.cover_minor == 0 {
+        return Ok(());
+    }
+    let (bank, author) = (network.client(node.bank)?, node.author.as_deref().unwrap_or_default());
+    cover::give(bank, (author, currency), [node.cover_minor, node.advance_minor], node.is_agent)
+}
+
+fn set_limit(network: &Network, at: usize, limit_minor: u64) -> Result<()> {
+    let node = &network.topology.nodes[at];
     let (bank, account) = (network.client(node.bank)?, &node.account);
     let sealing_key = device::keys(&Home::open(&network.node_dir(at))?)?.sealing.public();
     let limit = json!({
         "author": node.author, "sealing_key": sealing_key.to_string(), "account": account,
-        "limit_minor": node.limit_minor, "show_name": true,
+        "limit_minor": limit_minor, "show_name": true,
     });
     bank.post::<Value>("/v1/limits", &limit)?;
-    let author = node.author.as_deref().unwrap_or_default();
-    if node.cover_minor > 0 { give_cover(bank, author, currency, node.cover_minor) } else { Ok(()) }
+    Ok(())
 }
 
 fn await_limit(network: &Network, at: usize) -> Result<()> {
     let node = &network.topology.nodes[at];
     let (bank, phone) = (network.client(node.bank)?, network.client(at)?);
+    if node.advance_minor > 0 {
+        cover::accept_advance(phone, node.advance_minor)?;
+        set_limit(network, at, node.limit_minor)?;
+    }
     let device = format!("/v1/grants/{}", node.author.as_deref().unwrap_or_default());
     let grants = bank.get::<Value>(&device)?["grants"].take();
     let granted =
@@ -195,8 +209,16 @@ fn await_limit(network: &Network, at: usize) -> Result<()> {
         wait_until(|| Ok(phone.get("/v1/mail")?), |it: &MailStatus| it.news_at.is_some())?;
     ensure!(mail.news_at.is_some(), "its bank's news did not arrive");
     if node.cover_minor > 0 {
-        let (_, cover) = wait_until(|| Ok(phone.get("/v1/cover")?), |it: &CoverStatus| it.active)?;
-        ensure!(cover.active, "its cover did not arrive");
+        let has_cover = |it: &CoverStatus| it.active && it.agent == node.is_agent;
+        let (_, cover) = wait_until(|| Ok(phone.get("/v1/cover")?), has_cover)?;
+        ensure!(has_cover(&cover), "its cover did not arrive");
+    }
+    if node.advance_minor > 0 {
+        // Only a notice that knows the limit lets the phone spend its own money.
+        let own = node.limit_minor.min(node.opening_balance_minor).min(granted);
+        let has_own = |it: &Balance| it.left_minor >= own;
+        let (_, balance) = wait_until(|| Ok(phone.get("/v1/balance")?), has_own)?;
+        ensure!(has_own(&balance), "the statement of its advance did not arrive");
     }
     Ok(())
 }

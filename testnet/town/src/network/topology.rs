@@ -42,6 +42,12 @@ pub(super) struct Node {
     /// The ceiling of the phone's shop cover.
     #[serde(default)]
     pub(super) cover_minor: u64,
+    /// The advance that its bank offers and its owner has agreed to.
+    #[serde(default)]
+    pub(super) advance_minor: u64,
+    /// Whether its bank has marked its account as a village agent.
+    #[serde(default)]
+    pub(super) is_agent: bool,
     /// How far the device's own clock is ahead of the network's.
     #[serde(default)]
     pub(super) skew_s: i64,

@@ -372,14 +372,6 @@ impl World {
     }
 }
 
-/// Gives a device shop cover, and adds as much to the guarantee pool.
-pub(crate) fn give_cover(bank: &Client, author: &str, currency: &str, minor: u64) -> Result<()> {
-    let provision = json!({ "kind": "provision", "currency": currency, "amount_minor": minor });
-    bank.post::<Value>("/v1/operations", &provision)?;
-    bank.post::<Value>("/v1/covers", &json!({ "author": author, "ceiling_minor": minor }))?;
-    Ok(())
-}
-
 /// Returns the `run` arguments for an isolated node: no mDNS and an empty peer allowlist. `listen`
 /// defaults to a free loopback address.
 pub fn run_args(listen: Option<SocketAddr>) -> Vec<String> {

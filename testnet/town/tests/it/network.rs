@@ -1,5 +1,6 @@
 //! End-to-end tests of `up` and the commands that control its network.
 
+mod advance;
 mod clearing;
 mod cover;
 mod customers;
