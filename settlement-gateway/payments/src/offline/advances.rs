@@ -39,7 +39,7 @@ pub(super) fn due(
     }
     let is_short = i128::from(added(bank, &device, amount)) > bank.free_pool(cover.currency).max(0);
     let action = Action::OfferAdvance { device, amount, is_custom };
-    DueCover { action: Some(action).filter(|_| !is_short), is_short }
+    DueCover { action: (!is_short).then_some(action), is_short }
 }
 
 /// Returns what an offer adds to the bank's worst case, in minor units.

@@ -127,7 +127,7 @@ fn due_cover(
     let terms = CoverTerms::new(ceiling, Some(last.terms.per_payer), now);
     let is_short = i128::from(ceiling.minor()) > bank.free_pool(last.currency).max(0);
     let action = Action::SetCover { device, terms, is_custom: true };
-    DueCover { action: Some(action).filter(|_| !is_short), is_short }
+    DueCover { action: (!is_short).then_some(action), is_short }
 }
 
 /// Whether a frozen device may still claim, because a recovery code has replaced it. Only the last
