@@ -35,7 +35,11 @@ pub(super) fn balance(device: &DeviceView<'_>, stored: &Value) -> Result<WalletB
     let scanned = reflected_until.map_or(0, |it| lines::scanned_after(device.engine, it));
 
     let mut balance = WalletBalance::default();
-    let known = known.map(|it| sum([it, credited, scanned]).saturating_sub(sent.since(counted)));
+    let advance = device.engine.advance();
+    let short = if news.is_some() { advance.short.minor() } else { minor("short") };
+    let (had, spent) =
+        (known.map(|it| sum([it, credited, scanned])), sum([sent.since(counted), short]));
+    let known = had.map(|it| it.saturating_sub(spent));
     balance.last_known_minor = known.map(|it| it.max(offline.left_minor));
     balance.last_known_at = at;
     balance.can_pay_minor = balance.last_known_minor.unwrap_or(offline.left_minor);
@@ -51,9 +55,19 @@ pub(super) fn balance(device: &DeviceView<'_>, stored: &Value) -> Result<WalletB
     balance.owed_is_upper_bound = news.is_some() && sent.debts > 0;
     balance.unreported_minor = sent.late;
     balance.online = stored["balance"].as_u64().map(|it| {
-        let unspent = offline.left_minor.saturating_add(sent.recalled);
-        funds(it, unspent.min(minor("reserved")), sum([minor("late_owed"), sent.owed()]))
+        let unspent = sum([offline.left_minor, offline.withheld_minor, sent.recalled]);
+        let owed = sum([minor("late_owed"), sent.owed(), minor("lent")]);
+        funds(it, unspent.min(minor("reserved")), owed)
     });
+    if advance.is_binding || short > 0 {
+        // Sales that she has spent, or can spend, are no longer coming.
+        let overdrawn = spent.saturating_sub(had.unwrap_or(0));
+        let offered = balance.can_pay_minor.saturating_sub(known.unwrap_or(0));
+        // Sales can settle after the notice whose figure lacks them.
+        let repaid = sum([balance.coming_minor, received.settled_since_news]);
+        balance.owed_minor = sum([balance.owed_minor, overdrawn.saturating_sub(repaid)]);
+        balance.coming_minor = balance.coming_minor.saturating_sub(sum([overdrawn, offered]));
+    }
     balance.offline = offline;
     Ok(balance)
 }
@@ -66,30 +80,34 @@ pub(super) fn snapshot(device: &DeviceView<'_>, account: &Value) -> Result<Value
     let (offline, sent) =
         (wallet::balance(device.engine, device.shelf, device.now)?, Sent::read(device));
     let received = Received::read(device, &offline, None);
-    let (mut reserved, mut set_aside) = (0, lines::held(device.engine));
+    let (mut reserved, mut lent, mut set_aside) = (0, 0, lines::held(device.engine));
     for other in all("devices") {
-        let amount_minor = minor(other, "reserved_minor");
+        let [reserve, loan] = ["reserved_minor", "advance_minor"].map(|it| minor(other, it));
         let reason = match (other["frozen"] == true, other["is_this"] == true) {
             (true, _) => SetAsideReason::StoppedDevice,
             (false, false) => SetAsideReason::OtherDevice,
             (false, true) => {
-                reserved = amount_minor;
+                (reserved, lent) = (reserve, sum([lent, loan]));
                 continue;
             }
         };
+        lent = sum([lent, loan.saturating_sub(reserve)]);
+        let amount_minor = reserve.saturating_sub(loan);
         set_aside.push(SetAside { amount_minor, reason, until: other["back_by"].as_u64() });
     }
     set_aside.retain(|it| it.amount_minor > 0);
     let late_owed = account["owed_minor"].as_u64().unwrap_or(minor(account, "late_owed_minor"));
-    let (online, unspent) =
-        (minor(account, "balance_minor"), offline.left_minor.saturating_add(sent.recalled));
-    let funds = funds(online, unspent.min(reserved), sum([late_owed, sent.owed()]));
+    let online = minor(account, "balance_minor");
+    let unspent = sum([offline.left_minor, offline.withheld_minor, sent.recalled]);
+    let funds = funds(online, unspent.min(reserved), sum([late_owed, sent.owed(), lent]));
     Ok(json!({
         "balance": online,
         "late_owed": late_owed,
         "other_owed": late_owed.saturating_sub(minor(account, "late_owed_minor")),
         "late_due": account["late_due_minor"],
         "reserved": reserved,
+        "lent": lent,
+        "short": lent.saturating_sub(sum([online, unspent.min(reserved)])),
         // Refused payments, expired grants, and new grants that the device has yet to receive.
         "returning": reserved.saturating_sub(sum([unspent, sent.promised])),
         "set_aside": set_aside,
@@ -194,6 +212,8 @@ struct Received {
     credited: u64,
     /// The credited payments that were made after the bank's notice.
     after_news: u64,
+    /// The earlier ones that the device has seen settle since. The notice may or may not include them.
+    settled_since_news: u64,
     /// What is on its way to the bank or between banks, or due under cover.
     pending: u64,
     /// The whole amounts of the payments that their payers owe.
@@ -211,6 +231,11 @@ impl Received {
                 PaymentState::Settled if news_at.is_some_and(|it| it < made_at) => {
                     &mut all.after_news
                 }
+                PaymentState::Settled
+                    if news_at.is_some() && news_at <= entry.outcome_at.map(u64::from) =>
+                {
+                    &mut all.settled_since_news
+                }
                 // Nothing backs a refund from an account until the bank has paid it.
                 PaymentState::Received if !entry.is_unpromised => &mut all.pending,
                 PaymentState::Rejected | PaymentState::Lapsed if is_guaranteed() => {
@@ -227,7 +252,7 @@ impl Received {
             credited: offline.received_settled_minor.saturating_sub(uncredited),
             after_news: all.after_news.saturating_sub(uncredited),
             pending: all.pending.saturating_add(uncredited),
-            debts: all.debts,
+            ..all
         }
     }
 }
