@@ -14,7 +14,7 @@ use hundi_ledger::id::{Hash, PublicKey};
 use hundi_ledger::money::Currency;
 use hundi_ledger::record::checkpoint::Outcome;
 
-/// Stands for all covers and payouts among the exposures by customer. No account has this id.
+/// Stands for all covers, advances and payouts among the exposures by customer. No account has this id.
 const COVERS: CustomerId = CustomerId(*b"covers & payouts");
 
 /// Entries without a final outcome, with their arrival times.
@@ -80,7 +80,9 @@ impl Tally {
         }
         for (currency, customer) in touched {
             let exposure = match customer {
-                COVERS => bank.state.covers.exposure(currency),
+                COVERS => {
+                    bank.state.covers.exposure(currency) + bank.state.advances.exposure(currency)
+                }
                 _ => bank.exposure(&customer, currency),
             };
             let before = self.exposures.insert((currency, customer), exposure).unwrap_or(0);

@@ -51,10 +51,12 @@ impl Work<'_> {
 
     /// Withdraws the offer to a device whose last cover has ended, which frees its part of the pool.
     pub(crate) fn end_uncovered_advance(&mut self, device: PublicKey) {
-        let is_offered = self.bank.advances().get(&device).is_some_and(|it| !it.offered.is_zero());
-        if is_offered && self.has_no_cover(&device) {
+        let offer = self.bank.advances().get(&device).filter(|it| !it.offered.is_zero());
+        if let Some(&Advance { is_custom, .. }) = offer
+            && self.has_no_cover(&device)
+        {
             // Withdrawing fails only for a device that a rebuild has not found.
-            _ = self.offer_advance(device, Amount::ZERO, false);
+            _ = self.offer_advance(device, Amount::ZERO, is_custom);
         }
     }
 
