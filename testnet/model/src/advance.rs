@@ -257,7 +257,9 @@ impl Model for Advance {
                 held - world.at_stake() == OWN.iter().sum::<i8>()
             }),
             Property::always(NO_LOSS, |_, world: &World| world.is_whole_when_presented()),
-            Property::always(BOUNDED, |model: &Self, world| world.at_stake() <= model.worst_case()),
+            Property::always(BOUNDED, |model: &Self, world: &Self::State| {
+                world.at_stake() <= model.worst_case()
+            }),
             Property::sometimes("a supplier is paid before the shop", |_, world: &World| {
                 world.own(0) < 0
             }),

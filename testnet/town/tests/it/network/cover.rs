@@ -45,10 +45,8 @@ fn both_shops_are_paid_when_a_copied_phone_has_no_money() {
     assert_eq!(column(&json!(sales), "state"), json!(["settled", "settled"]));
     assert_eq!(user.column("balance_minor")[2], 550_000);
     let totals: Value = client(&up.ready["banks"][0]).get("/v1/covers").unwrap();
-    assert_eq!(
-        totals["totals"]["INR"],
-        json!({ "worst_case_minor": 400_000, "pool_minor": 400_000, "default_minor": 0 })
-    );
+    let figures = ["worst_case_minor", "pool_minor", "default_minor", "advance_exposure_minor"];
+    assert_eq!(figures.map(|it| &totals["totals"]["INR"][it]), [400_000, 400_000, 0, 0]);
 }
 
 #[test]
