@@ -97,6 +97,8 @@ pub enum HoldReason {
     Stolen,
     /// The payment was rejected, or lost in a restore, but its payee's cover has paid it.
     Rejected,
+    /// Staff have paid out its grant's reserve to its payee, perhaps for this very payment.
+    PaidOut,
 }
 
 /// The staff's decision on a held debt.
@@ -124,10 +126,12 @@ impl Debt {
         }
     }
 
-    /// Whether the debtor is taken to owe it. What a thief may have signed, or the bank has rejected,
-    /// counts only once staff have charged it. An advance is matched by reserves and guaranteed sales.
+    /// Whether the debtor is taken to owe it. What a thief may have signed, or the bank has rejected
+    /// or may have paid, counts only once staff have charged it. An advance is matched by reserves and
+    /// guaranteed sales.
     pub fn is_liability(&self) -> bool {
-        !matches!(self.held, Some(HoldReason::Blocked | HoldReason::Stolen | HoldReason::Rejected))
+        use HoldReason::{Blocked, PaidOut, Rejected, Stolen};
+        !matches!(self.held, Some(Blocked | Stolen | Rejected | PaidOut))
             && !matches!(self.cause, Cause::Advance(_))
     }
 }
@@ -185,6 +189,7 @@ impl HoldReason {
             Self::OriginalHeld => "original_held",
             Self::Stolen => "stolen",
             Self::Rejected => "rejected",
+            Self::PaidOut => "paid_out",
         }
     }
 

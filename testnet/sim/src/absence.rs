@@ -88,9 +88,15 @@ impl World {
             held => held.is_some() && (is_final || !debt.entry.0[1].is_multiple_of(4)),
         };
         let held = host.bank.iter().flat_map(|it| it.unpaid_entries()).filter(is_due);
-        for entry in held.map(|debt| debt.entry).collect::<Vec<_>>() {
-            let decision =
-                if entry.0[2].is_multiple_of(4) { Decision::Deny } else { Decision::Charge };
+        let is_denied = |debt: &UnpaidEntry| match debt.held {
+            // Staff know for which sales they have paid out.
+            Some(HoldReason::PaidOut) => {
+                host.lost_sales().any(|(books, it)| it.id == debt.entry && it.paid_out(books) > 0)
+            }
+            _ => debt.entry.0[2].is_multiple_of(4),
+        };
+        for (entry, is_denied) in Vec::from_iter(held.map(|it| (it.entry, is_denied(it)))) {
+            let decision = if is_denied { Decision::Deny } else { Decision::Charge };
             self.send_to_bank(bank, Input::Note(decision.fact(entry, at_micros)));
         }
     }

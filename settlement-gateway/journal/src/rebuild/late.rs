@@ -3,7 +3,8 @@
 
 use super::Rebuild;
 use crate::books::account::Account;
-use crate::debt::{Cause, Decision};
+use crate::debt::{Cause, Decision, HoldReason, UnpaidEntry};
+use crate::fact::UNPAID_ENTRY;
 use crate::state::EntryStatus;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -59,12 +60,21 @@ impl Rebuild<'_, '_> {
         }
     }
 
+    fn hold_if_paid_out(&mut self, debt: UnpaidEntry) {
+        let held = self.work.entry(&debt.entry).and_then(|it| self.work.hold_reason(it));
+        if held == Some(HoldReason::PaidOut) {
+            self.work.record_derived(UNPAID_ENTRY, &UnpaidEntry { held, ..debt }, Vec::new());
+        }
+    }
+
     /// Repeats the staff's decisions, and collects. No account may still hold an advance.
     pub(super) fn recollect_debts(&mut self) {
         for debt in Vec::from_iter(self.work.bank.unpaid_entries().copied()) {
             match self.work.effective_payout(&debt.entry) {
                 Some(payout) if !payout.is_direct => self.work.pay_out_again(&debt, payout),
                 Some(_) => self.work.reject_unpaid(debt.entry, self.work.denial(&debt.entry)),
+                // Pay-outs are replayed after the debts have been opened.
+                None if debt.held.is_none() => self.hold_if_paid_out(debt),
                 None => {}
             }
         }

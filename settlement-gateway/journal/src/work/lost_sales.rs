@@ -4,9 +4,9 @@ use crate::books::account::Account;
 use crate::fact::LOST_SALE;
 use crate::input::{Operation, OperationKind};
 use crate::refusal::OperateError;
-use crate::state::EntryContent;
 use crate::state::event::Change;
 use crate::state::lost_sales::LostSale;
+use crate::state::{EntryContent, EntryState};
 use crate::work::Work;
 use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::money::Amount;
@@ -33,6 +33,16 @@ impl Work<'_> {
         };
         let paid_out = Amount::new(u64::try_from(minor).unwrap_or(0).min(amount.minor()));
         Some(LostSale { paid_out: paid_out.unwrap_or_default(), ..sale })
+    }
+
+    /// Whether staff have paid out, for this entry's grant and payee, more than its lost sales
+    /// have claimed.
+    pub(crate) fn may_be_paid_out(&self, entry: &EntryState) -> bool {
+        let header = &entry.header.header;
+        let payee = entry.opened.map(|it| self.account_of(&it.payee()));
+        let Some(Account::Customer(account)) = payee else { return false };
+        let total = self.state().lost_sales.get(&(header.author.key, header.serial, account));
+        total.is_some_and(|it| it.unmatched > 0)
     }
 
     pub(crate) fn record_lost_sale(&mut self, sale: &LostSale) {

@@ -63,6 +63,7 @@ impl Work<'_> {
             }
             Account::Suspense(_) => Some(HoldReason::UnknownPayee),
             _ if self.bank.is_delegate(&header.author.key) => Some(HoldReason::Delegate),
+            _ if self.may_be_paid_out(entry) => Some(HoldReason::PaidOut),
             _ if self.is_overdue(header) => Some(HoldReason::Overdue),
             _ => follows,
         }

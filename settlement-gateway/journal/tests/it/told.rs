@@ -437,6 +437,28 @@ fn payment_that_staff_paid_out_is_not_also_a_debt() {
     assert_eq!(restored.held([1, 2]), [70, 30]);
 }
 
+/// A pay-out names no sale, so only staff know whether it was for this one.
+#[test]
+fn late_sale_waits_for_staff_if_its_payee_was_paid_out_under_its_grant() {
+    for (decision, held) in [(Decision::Deny, [70, 30]), (Decision::Charge, [40, 60])] {
+        let (mut world, payer, mut log, [payee, _], mut restored) = village(100);
+        let [lost, late] = [30, 30].map(|sum| log.pay(&payer, &payee, sum));
+        world.submit_one(&lost.item);
+        restored.meet(&world, &payer);
+        restored.handle(CLAIM_UNTIL, Input::Tick);
+        let kind =
+            OperationKind::PayOut { author: payer.key(), serial: Serial(1), to: customer(2) };
+        let pay_out = Operation { kind, currency: inr(), amount: amount(30), reference: [9; 16] };
+        restored.handle(CLAIM_UNTIL, Input::Operate(pay_out));
+        restored.submit(CLAIM_UNTIL, &[&late.item]);
+        let reason = restored.bank.unpaid_entry(&late.id).and_then(|it| it.held);
+        assert_eq!((reason, restored.held([1, 2])), (Some(HoldReason::PaidOut), [70, 30]));
+        restored.handle(CLAIM_UNTIL, Input::Note(decision.fact(late.id, 1)));
+        assert_eq!(restored.held([1, 2]), held);
+        assert_eq!(audit(network().id(), BANK, &restored.events).findings, []);
+    }
+}
+
 #[test]
 fn sale_is_paid_if_a_second_restore_loses_its_pay_out() {
     let (mut world, payer, mut log, [payee, _], mut restored) = village(100);

@@ -21,7 +21,7 @@ pub struct PaymentDebt {
     /// `collecting` as money arrives, `held` for staff, or `rejected` before journal format 8.
     pub status: String,
     /// Why it is held: `overdue`, `blocked`, `double_spend`, `delegate`, `unknown_payee`,
-    /// `original_held`, `stolen` or `rejected`.
+    /// `original_held`, `stolen`, `rejected` or `paid_out`.
     pub hold_reason: Option<String>,
     /// If this is a refund, the ID of the payment that it refunds.
     pub refund_of: Option<String>,
