@@ -102,7 +102,8 @@ impl World {
             let over = it.ended || it.closed || passed || it.grant.expiry < now;
             it.grant.serial != Serial::ENROLMENT && !over
         });
-        let left = live.map(|it| it.grant.limit.minor() - it.frontier_total.minor());
+        // A modified wallet can sign a total above its limit.
+        let left = live.map(|it| it.grant.limit.minor().saturating_sub(it.frontier_total.minor()));
         let promised: u64 = left.sum();
         let limit = LIMIT + held.advances().get(&key).map_or(0, |it| it.agreed().minor());
         if promised > limit {
