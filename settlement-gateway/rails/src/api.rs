@@ -4,7 +4,7 @@
 use crate::json::Json;
 use crate::{Bank, CallError, Endpoint, HttpClient, Secret, Submitted};
 use serde::Serialize;
-use ureq::http::Method;
+use ureq::http::{HeaderMap, Method, Response};
 
 /// Maximum reply size, in bytes. The largest real reply, a list of a few hundred banks or plans, is
 /// under 100 kB.
@@ -34,6 +34,7 @@ pub(crate) struct Api {
 /// A reply whose body is a JSON object. An error page becomes an object with its text as `message`.
 pub(crate) struct Reply {
     pub(crate) status: u16,
+    pub(crate) headers: HeaderMap,
     pub(crate) body: Json,
 }
 
@@ -63,7 +64,7 @@ impl Api {
         query: &[(&str, &str)],
         headers: Headers,
     ) -> Result<Reply, CallError> {
-        parse(self.fetch(path, query, headers)?)
+        parse(self.fetch(path, query, headers)?, Json::parse)
     }
 
     /// Like [`Api::get`], for a route whose reply is a JSON array.
@@ -73,11 +74,8 @@ impl Api {
         query: &[(&str, &str)],
         headers: Headers,
     ) -> Result<Reply, CallError> {
-        let (status, bytes) = self.fetch(path, query, headers)?;
-        match Json::parse_list(&bytes) {
-            Some(body) => Ok(Reply { status, body }),
-            None => parse((status, bytes)),
-        }
+        let read = |body: &[u8]| Json::parse_list(body).or_else(|| Json::parse(body));
+        parse(self.fetch(path, query, headers)?, read)
     }
 
     fn fetch(
@@ -85,7 +83,7 @@ impl Api {
         path: &str,
         query: &[(&str, &str)],
         headers: Headers,
-    ) -> Result<(u16, Vec<u8>), CallError> {
+    ) -> Result<Response<Vec<u8>>, CallError> {
         let separator = if query.is_empty() { "" } else { "?" };
         let url = format!("{}{path}{separator}{}", self.base, form(query));
         self.pooled.send(Method::GET, &url, headers, None, REPLY_BYTES_MAX)
@@ -110,7 +108,7 @@ impl Api {
         body: (&str, &[u8]),
     ) -> Result<Reply, CallError> {
         let url = format!("{}{path}", self.base);
-        parse(self.fresh.send(method, &url, headers, Some(body), REPLY_BYTES_MAX)?)
+        parse(self.fresh.send(method, &url, headers, Some(body), REPLY_BYTES_MAX)?, Json::parse)
     }
 
     /// Returns a provider's text, shortened and without credentials or control characters.
@@ -172,10 +170,12 @@ impl std::fmt::Debug for Api {
     }
 }
 
-fn parse((status, body): (u16, Vec<u8>)) -> Result<Reply, CallError> {
-    let json = Json::parse(&body).or_else(|| (status >= 400).then(|| error_page(&body)));
+fn parse(response: Response<Vec<u8>>, read: fn(&[u8]) -> Option<Json>) -> Result<Reply, CallError> {
+    let (head, body) = response.into_parts();
+    let status = head.status.as_u16();
+    let json = read(&body).or_else(|| (status >= 400).then(|| error_page(&body)));
     let unreadable = || CallError::Unknown(format!("the reply (HTTP {status}) is not JSON"));
-    Ok(Reply { status, body: json.ok_or_else(unreadable)? })
+    Ok(Reply { status, headers: head.headers, body: json.ok_or_else(unreadable)? })
 }
 
 /// Reads the words of a plain-text or HTML error page, such as a firewall's. Broken JSON and style

@@ -19,6 +19,16 @@ pub trait CoreBanking: Sync {
         format!("hundi-{:032x}", u128::from_be_bytes(*id))
     }
 
+    /// Returns the core's own date for a transfer with this account. `None` if it does not say.
+    fn today(&self, _account: &str) -> Result<Option<Date>, CallError> {
+        Ok(None)
+    }
+
+    /// Whether a query finds a transfer that the core has refused. Otherwise only a repeat does.
+    fn records_refusals(&self) -> bool {
+        false
+    }
+
     /// Posts an entry to the general ledger, unless one with its reference is there. Repeating the
     /// call never posts twice, and follows an entry that awaits approval.
     fn post_entry(&self, entry: &LedgerEntry) -> Result<EntryOutcome, CallError>;
@@ -41,6 +51,8 @@ pub struct CoreAccount {
     pub currency: String,
     /// Whether the account takes deposits and withdrawals.
     pub is_active: bool,
+    /// The account takes only multiples of this amount, in minor units. At least 1.
+    pub step_minor: u64,
 }
 
 /// The savings account of a transfer.

@@ -10,7 +10,7 @@ use crate::api::{self, Api, PAGES_MAX, Reply};
 use crate::json::Json;
 use crate::{
     Adapter, CallError, CoreAccount, CoreBanking, Endpoint, EntryOutcome, LedgerEntry, Lookup,
-    Record, Report, Request, Secret, Submitted, WebhookError,
+    Record, Report, Request, Secret, Submitted, WebhookError, decimal,
 };
 use jiff::ToSpan;
 use jiff::civil::Date;
@@ -23,7 +23,7 @@ const DATE_FORMAT: &str = "yyyy-MM-dd";
 const LOCALE: &str = "en";
 
 /// Rows per page. A journal entry, the largest row, takes under 2 kB.
-const PAGE_SIZE: &str = "200";
+const PAGE_SIZE: usize = 200;
 
 /// The length to which Fineract pads account numbers with zeros.
 const NUMBER_DIGITS: usize = 9;
@@ -101,7 +101,7 @@ impl Fineract {
 
     fn get_list(&self, path: &str, query: &[(&str, &str)]) -> Result<Vec<Json>, CallError> {
         match self.api.get_list(path, query, &self.headers())? {
-            Reply { status: 200, body: Json::List(rows) } => Ok(rows),
+            Reply { status: 200, body: Json::List(rows), .. } => Ok(rows),
             reply => Err(self.unexpected(&reply)),
         }
     }
@@ -114,7 +114,7 @@ impl Fineract {
     }
 
     /// Visits the rows of a listing from row `first`, until `visit` breaks. Returns the number of
-    /// rows in the whole listing.
+    /// rows that Fineract reports for the whole listing, which can be wrong.
     fn scan(
         &self,
         path: &str,
@@ -126,11 +126,11 @@ impl Fineract {
         let is_search = path.ends_with("/search");
         let (rows, total) =
             if is_search { ("content", "total") } else { ("pageItems", "totalFilteredRecords") };
-        let mut next = first;
+        let (mut next, limit) = (first, PAGE_SIZE.to_string());
         for page in 0..PAGES_MAX {
             let offset = if is_search { page } else { next }.to_string();
             let mut query = query.to_vec();
-            query.extend([("offset", offset.as_str()), ("limit", PAGE_SIZE)]);
+            query.extend([("offset", offset.as_str()), ("limit", limit.as_str())]);
             query.extend([("locale", LOCALE), ("dateFormat", DATE_FORMAT)]);
             let body = self.get(path, &query)?;
             let found = body[rows].list().zip(body[total].number::<u64>());
@@ -141,10 +141,8 @@ impl Fineract {
                 }
             }
             next = next.saturating_add(rows.len() as u64);
-            if next >= total {
+            if rows.is_empty() || rows.len() < PAGE_SIZE && next >= total {
                 return Ok(total);
-            } else if rows.is_empty() {
-                break;
             }
         }
         Err(api::endless_listing())
@@ -166,6 +164,20 @@ impl Fineract {
         let setting = all.find(|it| it["name"].text().replace('_', "-") == "enable-business-date");
         let setting = setting.ok_or_else(|| unreadable("the setting enable-business-date"))?;
         Ok(setting["enabled"].is_true().then_some(date))
+    }
+
+    /// Returns the date that Fineract gives a savings account's transaction now, by its business date
+    /// or its own time zone, and the amount of which it takes multiples. `None` without the account.
+    fn transfer_terms(&self, account: &str) -> Result<Option<(Date, u64)>, CallError> {
+        let path = format!("/savingsaccounts/{account}/transactions/template");
+        match self.api.get(&path, &[], &self.headers())? {
+            Reply { status: 200, body, .. } => {
+                let date = read_date(&body["date"]).ok_or_else(|| unreadable("today's date"))?;
+                Ok(Some((date, read_step(&body["currency"])?)))
+            }
+            reply if reply.status == 404 && is_refusal(&reply) => Ok(None),
+            reply => Err(self.unexpected(&reply)),
+        }
     }
 
     /// Returns the message and code of an error, or the empty string.
@@ -259,7 +271,16 @@ impl CoreBanking for Fineract {
             name: text(body["clientName"].or(&body["groupName"]))?,
             currency: text(&body["currency"]["code"])?,
             is_active: body["status"]["active"].is_true() && is_savings && !is_blocked,
+            step_minor: read_step(&body["currency"])?,
         }))
+    }
+
+    fn today(&self, account: &str) -> Result<Option<Date>, CallError> {
+        Ok(self.transfer_terms(account)?.map(|(date, _)| date))
+    }
+
+    fn records_refusals(&self) -> bool {
+        true
     }
 
     fn transfer_reference(&self, id: &[u8; 16], date: Date, account: &str) -> String {
@@ -284,6 +305,19 @@ fn is_refusal(reply: &Reply) -> bool {
             | (403, "validation.msg.domain.rule.violation")
             | (404, "error.msg.resource.not.found")
     )
+}
+
+/// Reads the amount, in minor units, to whose multiples Fineract silently rounds a savings account's
+/// transactions. `inMultiplesOf` applies only without decimals.
+fn read_step(currency: &Json) -> Result<u64, CallError> {
+    let step = || {
+        let places: u32 = currency["decimalPlaces"].number()?;
+        // No transfer is sent in an unknown currency.
+        let exponent = decimal::exponent(currency["code"].text()).unwrap_or(0);
+        let multiple = currency["inMultiplesOf"].number().filter(|it| places == 0 && *it > 0);
+        10_u64.checked_pow(exponent.saturating_sub(places))?.checked_mul(multiple.unwrap_or(1))
+    };
+    step().ok_or_else(|| unreadable("an account's currency"))
 }
 
 /// Reads a date such as `[2027, 1, 31]` or `"2027-01-31"`.

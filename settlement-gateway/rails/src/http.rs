@@ -7,7 +7,7 @@ use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::Duration;
 use ureq::config::Config;
-use ureq::http::{Method, Request, Uri};
+use ureq::http::{Method, Request, Response, Uri};
 use ureq::tls::{Certificate, RootCerts, TlsConfig};
 use ureq::unversioned::resolver::{DefaultResolver, ResolvedSocketAddrs, Resolver};
 use ureq::unversioned::transport::{ConnectionDetails, Connector, DefaultConnector, NextTimeout};
@@ -51,12 +51,13 @@ impl HttpClient {
 
     /// Returns the status and body of a GET. A body longer than `bytes_max` is an error.
     pub fn get(&self, bytes_max: u64) -> Result<(u16, Vec<u8>), CallError> {
-        self.send(Method::GET, &self.endpoint.url, &[], None, bytes_max)
+        self.send(Method::GET, &self.endpoint.url, &[], None, bytes_max).map(status_and_body)
     }
 
     /// Like [`get`](Self::get), and asks for a media type.
     pub fn get_accepting(&self, media: &str, bytes_max: u64) -> Result<(u16, Vec<u8>), CallError> {
         self.send(Method::GET, &self.endpoint.url, &[("accept", media)], None, bytes_max)
+            .map(status_and_body)
     }
 
     /// Posts JSON, and returns the reply as [`get`](Self::get) does.
@@ -67,7 +68,7 @@ impl HttpClient {
         bytes_max: u64,
     ) -> Result<(u16, Vec<u8>), CallError> {
         let body = Some(("application/json", body));
-        self.send(Method::POST, &self.endpoint.url, headers, body, bytes_max)
+        self.send(Method::POST, &self.endpoint.url, headers, body, bytes_max).map(status_and_body)
     }
 
     pub(crate) fn with_pool(endpoint: Endpoint, is_pooled: bool) -> Self {
@@ -100,7 +101,7 @@ impl HttpClient {
         headers: &[(&str, &str)],
         body: Option<(&str, &[u8])>,
         bytes_max: u64,
-    ) -> Result<(u16, Vec<u8>), CallError> {
+    ) -> Result<Response<Vec<u8>>, CallError> {
         let mut request = Request::builder().method(method).uri(url);
         for (name, value) in headers {
             request = request.header(*name, *value);
@@ -126,7 +127,7 @@ impl HttpClient {
         if bytes.len() as u64 > bytes_max {
             return Err(classify(Error::BodyExceedsLimit(bytes_max)));
         }
-        Ok((response.status().as_u16(), bytes))
+        Ok(response.map(|_| bytes))
     }
 }
 
@@ -134,6 +135,10 @@ impl fmt::Debug for HttpClient {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.debug_tuple("HttpClient").field(&self.endpoint).finish()
     }
+}
+
+fn status_and_body(response: Response<Vec<u8>>) -> (u16, Vec<u8>) {
+    (response.status().as_u16(), response.into_body())
 }
 
 fn classify(error: Error) -> CallError {
@@ -178,17 +183,24 @@ impl Connector for Setup<DefaultConnector> {
         details: &ConnectionDetails,
         chained: Option<()>,
     ) -> Result<Option<Self::Out>, Error> {
-        self.0.connect(details, chained).map_err(|error| {
-            not_sent(match error {
-                Error::Timeout(_) => "connecting timed out",
-                Error::Io(it) if it.kind() == ErrorKind::ConnectionRefused => {
-                    "the connection was refused"
-                }
-                Error::Io(it) if it.kind() == ErrorKind::InvalidData => {
-                    "the TLS handshake failed: check the server's certificate and its authority"
-                }
-                _ => "no connection could be made",
-            })
+        self.0.connect(details, chained).map_err(|error| match error {
+            Error::Timeout(_) => not_sent("connecting timed out"),
+            Error::Io(it) if it.kind() == ErrorKind::ConnectionRefused => {
+                not_sent("the connection was refused")
+            }
+            Error::Io(it) if it.kind() == ErrorKind::InvalidData => {
+                not_sent(&format!("the TLS handshake failed: {}", tls_problem(&it.to_string())))
+            }
+            _ => not_sent("no connection could be made"),
         })
+    }
+}
+
+/// Explains an error of rustls. `openssl req -x509` marks a certificate as an authority's by default.
+fn tls_problem(error: &str) -> &str {
+    if error.contains("CaUsedAsEndEntity") {
+        "the server's certificate is marked as an authority's: issue it with basicConstraints=CA:FALSE"
+    } else {
+        error
     }
 }

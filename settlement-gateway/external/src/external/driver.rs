@@ -181,6 +181,9 @@ async fn consult_rail(
         now: app.clock.now(),
         review_after_seconds: app.rails.review_after_seconds,
         can_resend,
+        is_unlinked: state.is_savings()
+            && !can_resend
+            && Box::pin(savings::derive_details(app, state)).await?.is_none(),
     };
     if details != before {
         save(app, state, details).await?;

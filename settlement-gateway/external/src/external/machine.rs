@@ -64,6 +64,8 @@ pub(super) struct Context {
     /// Whether the payment can be resubmitted. False if staff have disabled the provider, or a
     /// restore from backup has lost the payee's details.
     pub(super) can_resend: bool,
+    /// Whether it is a transfer whose link to savings has ended, which is never sent again.
+    pub(super) is_unlinked: bool,
 }
 
 /// Whether a response from the provider can still change the payment's status. That includes
@@ -153,6 +155,11 @@ fn wait_for_core(state: &State, observation: &Observation, context: Context) -> 
             Step::Review(Reason::Unconfirmed)
         }
         Observation::NotFound
+            if context.is_unlinked && since(state.changed_micros) >= RESEND_AFTER_SECONDS =>
+        {
+            Step::Review(Reason::Unconfirmed)
+        }
+        Observation::NotFound
             if may_resend(state, context.can_resend)
                 && since(state.changed_micros) >= RESEND_AFTER_SECONDS =>
         {
@@ -236,7 +243,9 @@ mod tests {
     }
 
     fn at(now: u64, state: &State, observation: &Observation) -> Step {
-        decide(state, observation, Context { now, review_after_seconds: HOUR, can_resend: true })
+        let context =
+            Context { now, review_after_seconds: HOUR, can_resend: true, is_unlinked: false };
+        decide(state, observation, context)
     }
 
     #[test]

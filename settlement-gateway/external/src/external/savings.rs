@@ -42,7 +42,9 @@ use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::hold::HoldTerms;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_rails::{Direction, LinkedAccount};
+use hundi_service::money::show as show_amount;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use std::sync::Arc;
 use utoipa::ToSchema;
 
@@ -216,9 +218,10 @@ async fn record(
         return Ok(None);
     }
     let (rail, core) = links::core(app)?;
-    let (link, passbook) = links::find(app, account).await?.ok_or_else(not_linked)?;
+    let linked = links::find(app, account).await?.ok_or_else(not_linked)?;
     let tariff = tariff(rail, currency, amount(minor)?.minor()).ok_or_else(not_linked)?;
     quotes::check_range(minor, currency, tariff.min_minor, tariff.max_minor)?;
+    check_step(minor, currency, links::step_minor(app, &linked).await)?;
     durability::check_writable(app)?;
     if !toggles::is_rail_on(app, &rail.name).await? || writable_time(app).await?.is_none() {
         return Err(rails::unavailable());
@@ -227,11 +230,11 @@ async fn record(
 
     let now_micros = app.clock.micros();
     let today = app.state.config.zone.day(now_micros / 1_000_000);
-    let reference = core.transfer_reference(&id.0, today, &link.core_id);
+    let reference = core.transfer_reference(&id.0, today, &linked.0.core_id);
     let state = State {
         id,
         version: 0,
-        quote: fingerprint(kind, &link),
+        quote: fingerprint(kind, &linked.0),
         created_micros: now_micros,
         changed_micros: now_micros,
         status: Status::Pending,
@@ -241,12 +244,22 @@ async fn record(
         current: 0,
         expires_at: None,
     };
-    let details = details(rail, &state, (link, passbook));
+    let details = details(rail, &state, linked);
     let is_new = match kind.is_inbound() {
         true => pulls::record(app, rail, &state, details).await?,
         false => hold(app, &state, details, recalled).await?,
     };
     Ok(is_new.then_some(state))
+}
+
+fn check_step(minor: u64, currency: Currency, step_minor: u64) -> Result<(), Problem> {
+    if minor.is_multiple_of(step_minor) {
+        return Ok(());
+    }
+    let step = show_amount(step_minor, currency);
+    Err(Problem::input(format!("this savings account takes only multiples of {step}"))
+        .with_code(ErrorCode::NotAMultiple)
+        .with_params(json!({ "limit_minor": step_minor, "currency": currency.code() })))
 }
 
 /// Stands in for a transfer's quote, under which its details are stored. It ties them to one link and

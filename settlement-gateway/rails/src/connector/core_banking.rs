@@ -18,6 +18,7 @@ impl CoreBanking for Connector {
                 name: text("name")?,
                 currency: text("currency")?,
                 is_active: body["is_active"].text().parse().ok()?,
+                step_minor: body["step_minor"].number().unwrap_or(1).max(1),
             })
         };
         match (reply.status, body["error"].text()) {

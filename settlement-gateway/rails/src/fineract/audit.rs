@@ -1,47 +1,45 @@
 //! Fineract's audit log, the only record of a command that awaits approval or has failed.
+//!
+//! The log's filters by state are never used: versions since February 2025 accept one and ignore it.
 
-use super::{Fineract, add_days, unreadable};
+use super::{Fineract, add_days, is_refusal, unreadable};
 use crate::CallError;
 use crate::json::Json;
 use jiff::civil::Date;
 use jiff::tz::Offset;
 use jiff::{SignedDuration, Timestamp};
+use serde_json::json;
 use std::ops::ControlFlow;
 
 /// How long Fineract may still execute a command whose failure it has already stored. By default it
 /// retries a lock conflict twice, within seconds.
 const RETRY_WINDOW: SignedDuration = SignedDuration::from_mins(10);
 
-/// A command's state. The log's rows do not show it, but can be filtered by its number.
-#[derive(Clone, Copy)]
-pub(super) enum State {
-    AwaitingApproval = 2,
-    Rejected = 3,
-    Processing = 4,
-    Failed = 5,
-}
+/// Marks a reply that Fineract has stored for a key, as opposed to a proxy's or a passing error.
+const REPLAY_HEADER: &str = "x-served-from-cache";
 
-/// Describes the commands to look for.
-#[derive(Clone, Copy)]
-pub(super) struct Wanted<'a> {
-    /// Parameters that narrow the log.
-    pub(super) filter: &'a [(&'a str, &'a str)],
-    /// A field of the command's body, and its value.
-    pub(super) field: (&'a str, &'a str),
-    /// The earliest day on which the command can have been sent.
-    pub(super) since: Date,
+/// What has become of a command.
+pub(super) enum State {
+    /// It may still be executed, for this reason.
+    Open(String),
+    Executed,
+    /// It will never be executed, for this reason.
+    Failed(String),
 }
 
 /// A command in the audit log.
 pub(super) struct Command {
     pub(super) id: String,
     pub(super) body: Json,
+    /// The name of its state. Versions before May 2026 show none.
+    label: String,
+    has_checker: bool,
     executed_at: Option<Timestamp>,
 }
 
 impl Command {
     /// Whether Fineract has stopped retrying this command, if it has failed.
-    pub(super) fn is_past_retries(&self) -> bool {
+    fn is_past_retries(&self) -> bool {
         #[expect(clippy::disallowed_methods, reason = "compared with the provider's own clock")]
         let now = Timestamp::now();
         self.executed_at.is_some_and(|at| now.duration_since(at) > RETRY_WINDOW)
@@ -49,27 +47,30 @@ impl Command {
 }
 
 impl Fineract {
-    /// Finds the latest such command, in `state` or in any state.
-    pub(super) fn find_command(
+    /// Finds the commands whose body has `field` with this value, and that were sent on the day
+    /// `since` or later, newest first. `filter` narrows the log.
+    pub(super) fn find_commands(
         &self,
-        wanted: Wanted,
-        state: Option<State>,
-    ) -> Result<Option<Command>, CallError> {
-        let state = state.map(|it| (it as u8).to_string());
-        let mut query = wanted.filter.to_vec();
-        query.extend([("paged", "true"), ("includeJson", "true")]);
-        query.extend(state.as_deref().map(|it| ("processingResult", it)));
+        filter: &[(&str, &str)],
+        (field, value): (&str, &str),
+        since: Date,
+    ) -> Result<Vec<Command>, CallError> {
+        let query = [filter, &[("paged", "true"), ("includeJson", "true")]].concat();
         // The log's own date filter reads a column that is no longer written. Rows come newest
         // first, and two days allow for time zones.
-        let oldest = add_days(wanted.since, -2);
-        let mut found = None;
+        let oldest = add_days(since, -2);
+        let mut found = Vec::new();
         self.scan("/audits", &query, 0, |row| {
             let text = row["commandAsJson"].string().ok_or_else(|| unreadable("the audit log"))?;
             let body = Json::parse(text.as_bytes()).unwrap_or(Json::Null);
-            if body[wanted.field.0].text() == wanted.field.1 {
-                let executed_at = read_time(row["checkedOnDate"].or(&row["madeOnDate"]));
-                found = Some(Command { id: self.api.quote(row["id"].text()), body, executed_at });
-                return Ok(ControlFlow::Break(()));
+            if body[field].text() == value {
+                found.push(Command {
+                    id: self.api.quote(row["id"].text()),
+                    body,
+                    label: row["processingResult"].text().to_owned(),
+                    has_checker: !row["checker"].is_null(),
+                    executed_at: read_time(row["checkedOnDate"].or(&row["madeOnDate"])),
+                });
             }
             let made_on =
                 read_time(&row["madeOnDate"]).map(|it| Offset::UTC.to_datetime(it).date());
@@ -77,6 +78,42 @@ impl Fineract {
             Ok(if is_older { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
         })?;
         Ok(found)
+    }
+
+    /// Finds out the state of a command that was sent to `path` under `key`. One that somebody else
+    /// has sent has no known key. Whatever is unclear is open.
+    pub(super) fn state_of(
+        &self,
+        command: &Command,
+        path: &str,
+        key: Option<&str>,
+    ) -> Result<State, CallError> {
+        let open = State::Open("awaits approval in the core, or is being processed".to_owned());
+        let rejected = State::Failed("rejected by the core's checker".to_owned());
+        let key = match (command.label.as_str(), key) {
+            ("Processed", _) => return Ok(State::Executed),
+            ("Rejected", _) => return Ok(rejected),
+            ("Error", None) if command.is_past_retries() => {
+                return Ok(State::Failed("failed in the core".to_owned()));
+            }
+            // A checker has either executed or rejected it.
+            (_, None) if command.has_checker => return Ok(rejected),
+            ("Awaiting Approval" | "Under Processing", _) | (_, None) => return Ok(open),
+            (_, Some(key)) => key,
+        };
+        // A repeat gets the stored reply. Without a body, it can move nothing.
+        let reply = self.post(path, key, &json!({}))?;
+        let is_stored = reply.headers.contains_key(REPLAY_HEADER);
+        Ok(match reply.status {
+            // An approved command would have a reply.
+            425 if command.has_checker => rejected,
+            425 => open,
+            200 if is_stored => State::Executed,
+            _ if is_stored && (is_refusal(&reply) || command.is_past_retries()) => {
+                State::Failed(self.explain(&reply))
+            }
+            _ => State::Open(self.explain(&reply)),
+        })
     }
 }
 

@@ -1,6 +1,6 @@
 //! Fineract's general ledger: the daily entry, and the clearing account's lines and balance.
 
-use super::audit::{State, Wanted};
+use super::audit::State;
 use super::{DATE_FORMAT, Fineract, LOCALE, add_days, is_refusal, unreadable};
 use crate::api::{self, REPORTS_MAX};
 use crate::decimal::{self, Precise};
@@ -13,6 +13,9 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 const JOURNAL: &str = "/journalentries";
+
+/// Precedes the attempt's number in an entry's comment, because the audit log shows no idempotency keys.
+const ATTEMPT: &str = ", attempt ";
 
 /// How many days later an entry may be dated, if staff booked it because its period was closed.
 const LATE_DAYS_MAX: i32 = 62;
@@ -66,26 +69,21 @@ impl Line {
 
 impl Fineract {
     pub(super) fn send_entry(&self, entry: &LedgerEntry) -> Result<EntryOutcome, CallError> {
-        let filter = [("actionName", "CREATE"), ("entityName", "JOURNALENTRY")];
-        let field = ("referenceNumber", entry.reference.as_str());
-        let wanted = Wanted { filter: &filter, field, since: entry.date };
-        // Look for every attempt, in the order in which a command advances, so that none is missed.
-        let is_open = self.find_command(wanted, Some(State::Processing))?.is_some()
-            || self.find_command(wanted, Some(State::AwaitingApproval))?.is_some();
+        // Attempts are read before entries, so that one that is approved meanwhile is not missed.
+        let attempts = self.entry_attempts(entry)?;
+        let is_open = attempts.iter().any(|(_, it)| matches!(it, State::Open(_)));
         if let Some(id) = self.find_entry(entry)? {
             return Ok(EntryOutcome::Posted(id));
         }
         if is_open || self.business_date(entry.date)?.is_some_and(|it| it < entry.date) {
             return Ok(EntryOutcome::Pending);
         }
-        // The audit log shows no idempotency keys, so the comment tells the attempts apart.
-        let comments = format!("{}, attempt {}", entry.reference, u64::from(entry.attempt) + 1);
+        let comments = format!("{}{ATTEMPT}{}", entry.reference, u64::from(entry.attempt) + 1);
         let body = match self.draft(entry, &comments, &self.ledger_accounts()?) {
             Ok(body) => body,
             Err(problem) => return Ok(EntryOutcome::Rejected(problem)),
         };
-        let reply =
-            self.post(JOURNAL, &format!("{}-{:x}", entry.reference, entry.attempt), &body)?;
+        let reply = self.post(JOURNAL, &entry_key(entry, entry.attempt), &body)?;
         if reply.status == 200 {
             return match reply.body["transactionId"].string() {
                 _ if reply.body["rollbackTransaction"].is_true() => Ok(EntryOutcome::Pending),
@@ -93,25 +91,34 @@ impl Fineract {
                 None => Err(self.unexpected(&reply)),
             };
         }
-        let (why, wanted) =
-            (self.explain(&reply), Wanted { field: ("comments", &comments), ..wanted });
+        let why = self.explain(&reply);
+        let earlier = attempts.into_iter().find(|(number, _)| *number == Some(entry.attempt));
         if is_refusal(&reply) && why.contains("accounting.closed") {
             let next = format!("reopen it, or book the entry later as {}", entry.reference);
             Ok(EntryOutcome::Rejected(format!("the core's period is closed: {next}")))
         } else if is_refusal(&reply) {
             Ok(EntryOutcome::Rejected(why))
-        } else if self.find_command(wanted, Some(State::Rejected))?.is_some() {
-            Ok(EntryOutcome::Rejected("rejected by the core's checker".to_owned()))
-        } else if self
-            .find_command(wanted, Some(State::Failed))?
-            .is_some_and(|it| it.is_past_retries())
-        {
-            Ok(EntryOutcome::Rejected(format!("failed in the core: {why}")))
+        } else if let Some((_, State::Failed(why))) = earlier {
+            Ok(EntryOutcome::Rejected(why))
         } else if reply.status == 425 {
             Ok(EntryOutcome::Pending)
         } else {
             Err(self.unexpected(&reply))
         }
+    }
+
+    /// Lists the commands with an entry's reference, each with its attempt unless staff have sent it.
+    fn entry_attempts(&self, entry: &LedgerEntry) -> Result<Vec<(Option<u32>, State)>, CallError> {
+        let filter = [("actionName", "CREATE"), ("entityName", "JOURNALENTRY")];
+        let commands =
+            self.find_commands(&filter, ("referenceNumber", &entry.reference), entry.date)?;
+        let attempts = commands.iter().map(|command| {
+            let number = command.body["comments"].text().rsplit_once(ATTEMPT);
+            let attempt = number.and_then(|(_, it)| it.parse::<u32>().ok()?.checked_sub(1));
+            let key = attempt.map(|it| entry_key(entry, it));
+            Ok((attempt, self.state_of(command, JOURNAL, key.as_deref())?))
+        });
+        attempts.collect()
     }
 
     /// Builds an entry's request. The error says what the entry cannot be sent with.
@@ -254,6 +261,10 @@ impl Fineract {
         }
         sum.signed().ok_or_else(bad_line)
     }
+}
+
+fn entry_key(entry: &LedgerEntry, attempt: u32) -> String {
+    format!("{}-{attempt:x}", entry.reference)
 }
 
 fn is_computed(row: &Json) -> bool {

@@ -1,6 +1,6 @@
 //! Transfers, which Fineract knows as withdrawals from and deposits to savings accounts.
 
-use super::audit::{State, Wanted};
+use super::audit::State;
 use super::ledger::Line;
 use super::{DATE_FORMAT, Fineract, LOCALE, add_days, is_refusal, unreadable};
 use crate::{
@@ -11,7 +11,6 @@ use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::Offset;
 use serde::Serialize;
-use serde_json::json;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -76,7 +75,12 @@ impl Fineract {
             return rejected("the currency is not in ISO 4217");
         };
         // A date after the business date would be refused, and that refusal replayed for good.
-        let date = self.business_date(key.date)?.unwrap_or(key.date);
+        let Some((date, step_minor)) = self.transfer_terms(key.account)? else {
+            return rejected("Fineract has no such savings account: link again");
+        };
+        if !request.amount.minor.is_multiple_of(step_minor) {
+            return rejected("the savings product would round this amount");
+        }
         if date < add_days(key.date, -LAG_DAYS_MAX) {
             let problem = format!("Fineract's business date is still {date}: advance it");
             return Err(CallError::NotSent(problem));
@@ -141,17 +145,13 @@ impl Fineract {
             ("savingsAccountId", key.account),
         ];
         let field = ("receiptNumber", reference.as_str());
-        let wanted = Wanted { filter: &filter, field, since: key.date };
-        let Some(command) = self.find_command(wanted, None)? else { return Ok(None) };
-        let outcome = if self.find_command(wanted, Some(State::Rejected))?.is_some() {
-            (Status::Failed, "rejected by the core's checker".to_owned())
-        } else if let Some(failed) = self.find_command(wanted, Some(State::Failed))? {
-            // The log omits the error, but a repeat gets it. Without a body, that can move nothing.
-            let reply = self.post(&key.path(*direction), reference, &json!({}))?;
-            let is_final = is_refusal(&reply) || reply.status != 200 && failed.is_past_retries();
-            (if is_final { Status::Failed } else { Status::Pending }, self.explain(&reply))
-        } else {
-            (Status::Pending, "awaits approval in the core, or is being processed".to_owned())
+        let commands = self.find_commands(&filter, field, key.date)?;
+        let Some(command) = commands.first() else { return Ok(None) };
+        let outcome = match self.state_of(command, &key.path(*direction), Some(reference))? {
+            State::Failed(why) => (Status::Failed, why),
+            State::Open(why) => (Status::Pending, why),
+            // The next query finds its transaction.
+            State::Executed => (Status::Pending, "is being processed in the core".to_owned()),
         };
         let account = self.get(&format!("/savingsaccounts/{}", key.account), &[]);
         let amount = account.ok().and_then(|it| {

@@ -88,6 +88,19 @@ impl CoreSimulator {
         id.map(|id| books.accounts[id - 1].is_blocked = is_blocked).is_some()
     }
 
+    /// Gives a savings account a product without decimals, whose transfers Fineract rounds to
+    /// multiples of `major` units. Returns whether it exists.
+    pub fn set_multiple(&self, number: &str, major: u16) -> bool {
+        let mut books = self.shared.books();
+        let id = books.account_id(number);
+        id.map(|id| books.accounts[id - 1].multiple = Some(major.max(1).into())).is_some()
+    }
+
+    /// Answers as Fineract did before May 2026, when its audit log showed no states.
+    pub fn set_old_fineract(&self, is_old: bool) {
+        self.shared.books().is_old_fineract = is_old;
+    }
+
     /// Returns a savings account's balance in minor units, or 0 if there is no such account.
     pub fn balance(&self, number: &str) -> u64 {
         let books = self.shared.books();

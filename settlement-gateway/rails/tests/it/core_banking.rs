@@ -86,8 +86,11 @@ impl Bank {
     }
 }
 
-fn banks() -> [Bank; 2] {
-    [true, false].map(Bank::start)
+/// Starts a current Fineract, an old one and a connector.
+fn banks() -> [Bank; 3] {
+    let all = [true, true, false].map(Bank::start);
+    all[1].core.set_old_fineract(true);
+    all
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use crate::core_banking::{
     Bank, CLEARING, NUMBER, SAVINGS, TODAY, WALLETS, entry, fineract, status, transfer,
 };
-use crate::fixtures::{NOW, canned, endpoint, naira};
+use crate::fixtures::{NOW, canned, canned_with, endpoint, naira};
 use hundi_rails::simulator::{Behaviour, CoreSimulator};
 use hundi_rails::{
     CallError, Direction, EntryOutcome, HttpClient, LinkedAccount, Money, Status, Submitted,
@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 const DAY: u64 = 86_400;
-const NO_ROWS: &str = r#"{"totalFilteredRecords":0,"pageItems":[]}"#;
+const TEMPLATE: &str = r#"{"date":[2025,12,30],"currency":{"code":"NGN","decimalPlaces":2}}"#;
 const NO_TRANSACTIONS: &str = r#"{"total":0,"content":[]}"#;
 
 /// Withdraws from the first savings account as another client of the core would, with the
@@ -102,21 +102,49 @@ fn lagging_business_date_dates_transfers_and_delays_the_entry() {
 #[test]
 fn business_date_is_ignored_once_the_feature_is_off() {
     let (url, requests) = canned(&[
-        (
-            200,
-            r#"[{"type":"COB_DATE","date":[2024,1,1]},{"type":"BUSINESS_DATE","date":[2024,1,2]}]"#,
-        ),
+        (200, r#"[{"type":"BUSINESS_DATE","date":[2024,1,2]}]"#),
         (200, r#"{"globalConfiguration":[{"name":"enable_business_date","enabled":false}]}"#),
-        (200, r#"{"savingsId":1,"resourceId":9}"#),
+        (200, r#"[{"id":3,"glCode":"2900"}]"#),
+        (200, r#"{"totalFilteredRecords":0,"pageItems":[]}"#),
     ]);
+    assert_eq!(fineract(&url, "password").list(NOW, NOW + 1), Ok(Some(Vec::new())));
+    assert!(requests.iter().nth(3).unwrap().query.contains("fromDate=2025-12-3"));
+}
+
+#[test]
+fn transfer_has_the_date_of_a_core_in_an_earlier_time_zone() {
+    let (url, requests) = canned(&[(200, TEMPLATE), (200, r#"{"savingsId":1,"resourceId":9}"#)]);
     let rail = fineract(&url, "password");
     let request = transfer(&*rail, 1, Direction::Out, 1_005);
     assert_eq!(rail.submit(&request), Ok(Submitted::Accepted));
-    let sent = requests.iter().nth(2).unwrap();
+    let sent = requests.iter().nth(1).unwrap();
     assert_eq!(sent.query, "command=deposit");
     assert!(sent.headers.contains(&("idempotency-key".to_owned(), request.reference)));
     let body = String::from_utf8(sent.body).unwrap();
-    assert!(body.contains(r#""transactionDate":"2025-12-31","transactionAmount":10.05"#), "{body}");
+    assert!(body.contains(r#""transactionDate":"2025-12-30","transactionAmount":10.05"#), "{body}");
+}
+
+#[test]
+fn amount_that_the_core_would_round_is_rejected_unsent() {
+    for (major, odd, round) in [(1, 10_049, 10_000), (50, 7_000, 15_000)] {
+        let bank = Bank::start(true);
+        bank.core.set_multiple(NUMBER, major);
+        let step = bank.books().account(NUMBER).unwrap().unwrap().step_minor;
+        assert_eq!(step, 100 * u64::from(major));
+        let reply = bank.rail.submit(&transfer(&*bank.rail, 1, Direction::In, odd));
+        assert!(matches!(reply, Ok(Submitted::Rejected(_))) && bank.core.transfers().is_empty());
+        bank.send(2, Direction::In, round);
+        assert_eq!(bank.core.balance(NUMBER), SAVINGS - round);
+    }
+}
+
+#[test]
+fn waiting_transfer_is_found_behind_a_full_page_of_the_audit_log() {
+    let bank = Bank::start(true);
+    bank.core.set_approvals(true);
+    let request = bank.send(1, Direction::In, 100);
+    (0..200).for_each(|it| drop(withdraw(&bank.core, &it.to_string(), json!({}))));
+    assert_eq!(bank.status(&request), Some(Status::Pending));
 }
 
 #[test]
@@ -130,31 +158,36 @@ fn only_a_denial_of_access_is_an_account_problem_and_none_is_final() {
         (404, "<h1>Not Found</h1>".to_owned(), false),
         (200, "{}".to_owned(), false),
     ] {
-        let rail = fineract(&canned(&[(200, "[]"), (code, &body)]).0, "password");
+        let rail = fineract(&canned(&[(200, TEMPLATE), (code, &body)]).0, "password");
         let why = rail.submit(&transfer(&*rail, 1, Direction::In, 100)).unwrap_err().to_string();
         assert_eq!(rail.is_account_problem(&why), is_problem, "{why}");
     }
 }
 
 #[test]
-fn stored_lock_conflict_fails_only_after_the_retries() {
-    let in_2100 = 4_102_444_800_000_u64;
-    for (made_at, outcome) in [(in_2100, Status::Pending), (NOW * 1_000, Status::Failed)] {
+fn error_fails_a_transfer_only_if_it_is_stored_and_past_the_retries() {
+    let (in_2100, stored) = (4_102_444_800_000_u64, "x-served-from-cache: true");
+    for (made_at, header, outcome) in [
+        (in_2100, stored, Status::Pending),
+        (NOW * 1_000, "server: proxy", Status::Pending),
+        (NOW * 1_000, stored, Status::Failed),
+    ] {
         let reference = format!("251231-1-{}", "01".repeat(16));
         let body = json!({ "receiptNumber": reference, "transactionAmount": 1 }).to_string();
         let row = json!({ "id": 5, "madeOnDate": made_at, "commandAsJson": body });
         let log = json!({ "totalFilteredRecords": 1, "pageItems": [row] }).to_string();
-        let (url, requests) = canned(&[
-            (200, NO_TRANSACTIONS),
-            (200, &log),
-            (200, NO_ROWS),
-            (200, &log),
-            (409, &error("error.msg.platform.service.lock.conflict", "")),
-            (200, r#"{"currency":{"code":"NGN"}}"#),
-        ]);
+        let (url, requests) = canned_with(
+            header,
+            &[
+                (200, NO_TRANSACTIONS),
+                (200, &log),
+                (409, &error("error.msg.platform.service.lock.conflict", "")),
+                (200, r#"{"currency":{"code":"NGN"}}"#),
+            ],
+        );
         let rail = fineract(&url, "password");
         assert_eq!(status(&*rail, &transfer(&*rail, 1, Direction::In, 100)), Some(outcome));
-        assert_eq!(requests.iter().nth(4).unwrap().body, b"{}");
+        assert_eq!(requests.iter().nth(2).unwrap().body, b"{}");
     }
 }
 

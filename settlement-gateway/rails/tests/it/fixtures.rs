@@ -90,6 +90,14 @@ pub(crate) fn verify(
 /// Starts a server that sends each of `replies` in turn. Returns its URL and a channel of the
 /// requests received. Status 0 closes the connection instead.
 pub(crate) fn canned(replies: &[(u16, &str)]) -> (String, Receiver<Webhook>) {
+    canned_with("location: /elsewhere", replies)
+}
+
+/// Like [`canned`], with this header line in each reply.
+pub(crate) fn canned_with(
+    header: &'static str,
+    replies: &[(u16, &str)],
+) -> (String, Receiver<Webhook>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     let replies: Vec<_> = replies.iter().map(|(status, it)| (*status, (*it).to_owned())).collect();
@@ -98,7 +106,7 @@ pub(crate) fn canned(replies: &[(u16, &str)]) -> (String, Receiver<Webhook>) {
         for (status, body) in replies {
             let mut stream = BufReader::new(listener.accept().unwrap().0);
             drop(sender.send(read_request(&mut stream)));
-            let head = "connection: close\r\nlocation: /elsewhere\r\ncontent-length";
+            let head = format!("connection: close\r\n{header}\r\ncontent-length");
             let reply = format!("HTTP/1.1 {status} Reply\r\n{head}: {}\r\n\r\n{body}", body.len());
             if status != 0 {
                 drop(stream.get_mut().write_all(reply.as_bytes()));

@@ -33,6 +33,9 @@ pub struct CoreLink {
 pub struct Passbook {
     pub number: String,
     pub name: String,
+    /// The account takes only multiples of this amount. `None` in links of earlier releases.
+    #[serde(default)]
+    pub step_minor: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -65,6 +65,16 @@ fn simulated_core_passes_and_is_left_as_found() {
 }
 
 #[test]
+fn product_without_decimals_passes_and_a_stale_date_fails() {
+    let core = core();
+    core.set_multiple(NUMBER, 50);
+    let report = check(&rail(&core, Front::Fineract), &WITH_ACCOUNT);
+    assert_eq!((&report["passed"], core.balance(NUMBER)), (&true.into(), SAVINGS), "{report:#}");
+    core.set_business_date(Some(jiff::civil::date(2020, 1, 1)));
+    assert_eq!(failed(&check(&rail(&core, Front::Fineract), &WITH_ACCOUNT)), ["date"]);
+}
+
+#[test]
 fn wrong_credentials_wrong_numbers_and_an_outage_move_nothing() {
     for front in FRONTS {
         let core = core();

@@ -39,6 +39,7 @@ impl Month {
     fn start(front: Front, seed: u64) -> Self {
         let clock = Clock::movable();
         let core = start_core(&clock);
+        core.set_old_fineract(seed % 2 == 1);
         let mut more =
             rail(&core, front) + "[general_ledger]\npost = true\n[general_ledger.accounts]\n";
         for (name, code) in CODES {

@@ -1,8 +1,8 @@
 //! Transfers from and to savings end exactly once, whatever the core does.
 
-use super::{FRONTS, Front, SAVINGS, at_core, transfer};
+use super::{FRONTS, Front, SAVINGS, at_core, link, rupees, transfer};
 use crate::events::text;
-use crate::external::{FUNDS, path, reference};
+use crate::external::{Customer, FUNDS, path, reference};
 use crate::gateway::{DAY, advance, midday_zone, until};
 use hundi_kit::wait::wait_for;
 use hundi_rails::simulator::{Behaviour, CallKind};
@@ -148,9 +148,8 @@ fn pending_pull_is_not_sent_after_its_link_has_ended() {
         let pull = transfer(&amina.api, "from_savings", 900).1;
         bank.staff.ok(&format!("/v1/accounts/{}/unlink-savings", amina.accounts[0]), &json!({}));
         bank.core.set_down(false);
-        for (seconds, status) in [(60, "pending"), (60, "pending"), (3 * DAY, "needs_review")] {
-            assert_eq!(bank.refresh_after(seconds, &pull)["status"], status);
-        }
+        assert_eq!(bank.outcome(&pull), "needs_review");
+        assert!(bank.clock.now() < pull["created_at"].as_u64().unwrap() + DAY);
         assert_eq!(bank.balances(&amina, 1), [FUNDS, SAVINGS]);
     });
 }
@@ -215,4 +214,24 @@ fn sweep_runs_once_each_night_until_it_is_ended() {
         assert_eq!(bank.core.transfers().len(), 2);
         assert_eq!(bank.balances(&other, 2), [FUNDS, SAVINGS]);
     });
+}
+
+#[test]
+fn whole_rupee_account_refuses_paise_and_is_swept_in_rupees() {
+    for front in FRONTS {
+        at_core(front, "", |bank| {
+            let shop = Customer::open(&bank.staff, &bank.public, 1, &["INR"]);
+            bank.core.open_account("100001", "Amina Bello", rupees(SAVINGS));
+            bank.core.set_multiple("100001", 1);
+            link(&bank.staff, &bank.core, &shop.accounts[0], "100001");
+            for direction in ["from_savings", "to_savings"] {
+                let refusal = transfer(&shop.api, direction, 10_049).1;
+                assert_eq!(refusal["code"], "not-a-multiple", "{refusal}");
+            }
+            shop.api.ok("/v1/savings/sweep", &json!({ "keep_minor": FUNDS - 10_099 }));
+            advance(&bank.staff, DAY);
+            let swept = [FUNDS - 10_000, SAVINGS + 10_000];
+            wait_for("the sweep", || (bank.balances(&shop, 1) == swept).then_some(()));
+        });
+    }
 }

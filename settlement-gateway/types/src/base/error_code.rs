@@ -387,6 +387,8 @@ pub enum ErrorCode {
     NoWard,
     /// The webhook does not exist, or is not the caller's.
     NoWebhook,
+    /// The savings account takes only multiples of `params.limit_minor`.
+    NotAMultiple,
     /// Only a sandbox's clock can be advanced.
     NotASandbox,
     /// The caller's role or daily limit does not allow this.

@@ -44,7 +44,8 @@ impl Overdrawer {
         match self.accomplice {
             None => (self.accomplice, self.colludes) = (open_account(world, me), is_heads),
             Some(accomplice) if self.colludes && is_heads && has_spent(world, me) => {
-                self.forks += u32::from(claim_double_spend(world, me, accomplice, self.forks).is_some());
+                self.forks +=
+                    u32::from(claim_double_spend(world, me, accomplice, self.forks).is_some());
             }
             Some(accomplice) => _ = pay_everything(world, me, accomplice),
         }
@@ -119,7 +120,12 @@ fn pay_everything(world: &mut World, me: u32, accomplice: Identity) -> Option<()
 }
 
 /// Spends the newest grant again, and has the accomplice claim that payment.
-fn claim_double_spend(world: &mut World, me: u32, accomplice: Identity, sequence: u32) -> Option<()> {
+fn claim_double_spend(
+    world: &mut World,
+    me: u32,
+    accomplice: Identity,
+    sequence: u32,
+) -> Option<()> {
     let (bank, identity) = (world.bank_of(me), world.node(me).device.identity?);
     let author = world.hosts[bank as usize].bank.as_ref()?.authors().get(&identity.author().key)?;
     let grant = &author.grants.values().next_back()?.grant;

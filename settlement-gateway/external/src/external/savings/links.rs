@@ -125,6 +125,18 @@ pub async fn look_up(app: &Service, typed: &str) -> Result<CoreAccount, Problem>
     })
 }
 
+/// Returns the amount of which a linked savings account takes only multiples. If that is not stored
+/// and the core does not say, it is 1, and the core's adapter refuses what the core would round.
+pub(super) async fn step_minor(app: &Service, (link, passbook): &(CoreLink, Passbook)) -> u64 {
+    match passbook.step_minor {
+        Some(step) => step,
+        None => {
+            let found = look_up(app, &passbook.number).await.ok();
+            found.filter(|it| it.id == link.core_id).map_or(1, |it| it.step_minor)
+        }
+    }
+}
+
 /// Returns the open account to which a savings account is linked, if any.
 pub async fn owner(app: &Service, savings: &CoreAccount) -> Result<Option<CustomerId>, Problem> {
     let key = core_links::key(&core(app)?.0.name, &savings.id);
@@ -179,7 +191,8 @@ pub async fn link_all(app: &Service, pairs: &[(CustomerId, CoreAccount)]) -> Res
         if !seen.insert(new.key()) || !seen.insert(account.0.to_vec()) {
             return Err(Problem::input("an account is named twice: link each once"));
         }
-        let passbook = Passbook { number: savings.number.clone(), name: savings.name.clone() };
+        let CoreAccount { number, name, step_minor, .. } = savings.clone();
+        let passbook = Passbook { number, name, step_minor: Some(step_minor) };
         statements.push(PASSBOOKS.forgetting(&new.key()));
         statements.push(PASSBOOKS.adding(&new.key(), Some(account.0), &passbook)?);
         let (same, others): (Vec<_>, Vec<_>) =

@@ -65,7 +65,9 @@ async fn start(app: &Arc<Service>, sweep: &Sweep, day: Date) -> Result<(), Probl
         return Ok(());
     };
     let id = ExternalPaymentId(savings_reference(format!("sweep {account} {day}").as_bytes()));
-    let minor = spare.min(tariff.max_minor.unwrap_or(spare));
+    let linked = links::find(app, account).await?.ok_or_else(not_linked)?;
+    let most = spare.min(tariff.max_minor.unwrap_or(spare));
+    let minor = most - most % links::step_minor(app, &linked).await;
     let transfer = Transfer { id, account, currency, kind: Kind::Withdrawal, minor };
     if let Some(state) = Box::pin(record(app, transfer, Vec::new())).await? {
         send(Arc::clone(app), state).await;

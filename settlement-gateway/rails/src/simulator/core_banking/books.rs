@@ -2,7 +2,7 @@
 //! The ID of an account, a ledger account, a line or a command is its position, counted from 1.
 
 use super::CoreSimulator;
-use crate::simulator::wire::Incoming;
+use crate::simulator::wire::{Incoming, places};
 use crate::simulator::{Behaviour, SimulatedPayment};
 use crate::{Direction, LedgerEntry, Money, Status};
 use jiff::Timestamp;
@@ -21,8 +21,16 @@ pub(super) struct Account {
     pub(super) name: String,
     pub(super) balance: Money,
     pub(super) is_blocked: bool,
+    /// Fineract rounds the account's transfers to multiples of this, in major units.
+    pub(super) multiple: Option<u64>,
     /// The IDs of the commands about this account, oldest first.
     pub(super) commands: Vec<usize>,
+}
+
+impl Account {
+    pub(super) fn step_minor(&self) -> u64 {
+        self.multiple.map_or(1, |it| it * 10_u64.pow(places(&self.balance.currency)))
+    }
 }
 
 #[derive(Clone, PartialEq, Eq)]
@@ -87,6 +95,7 @@ pub(super) struct Command {
     /// The request's body.
     pub(super) body: String,
     pub(super) made_at: u64,
+    pub(super) needs_checker: bool,
     pub(super) outcome: Outcome,
 }
 
@@ -109,6 +118,7 @@ pub(super) struct Books {
     pub(super) is_down: bool,
     pub(super) is_closing: bool,
     pub(super) needs_approval: bool,
+    pub(super) is_old_fineract: bool,
     pub(super) accounts: Vec<Account>,
     numbers: BTreeMap<String, usize>,
     pub(super) codes: Vec<String>,
@@ -137,6 +147,7 @@ impl Books {
             is_down: false,
             is_closing: false,
             needs_approval: false,
+            is_old_fineract: false,
             accounts: Vec::new(),
             numbers: BTreeMap::new(),
             codes: codes.map(str::to_owned).into(),
@@ -189,6 +200,7 @@ impl Books {
                 name: String::new(),
                 balance: Money { minor: 0, ..balance.clone() },
                 is_blocked: false,
+                multiple: None,
                 commands: Vec::new(),
             });
             self.numbers.insert(number.to_owned(), self.accounts.len());
@@ -275,7 +287,9 @@ impl Books {
         }
         self.keys.insert((action, key.to_owned()), id);
         let body = String::from_utf8_lossy(&request.body).into_owned();
-        self.commands.push(Command { id, action, work, body, made_at: self.now(), outcome });
+        let (made_at, needs_checker) =
+            (self.now(), matches!(outcome, Outcome::Waiting | Outcome::Rejected));
+        self.commands.push(Command { id, action, work, body, made_at, needs_checker, outcome });
         id
     }
 

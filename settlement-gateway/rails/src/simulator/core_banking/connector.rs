@@ -171,5 +171,6 @@ pub(super) fn render_account(books: &Books, id: usize) -> Value {
         "name": account.name,
         "currency": account.balance.currency,
         "is_active": !account.is_blocked,
+        "step_minor": account.step_minor(),
     })
 }

@@ -3,7 +3,7 @@
 mod reads;
 
 use super::CoreSimulator;
-use super::books::{Books, Command, Outcome, Refusal, Transfer, Work};
+use super::books::{Account, Books, Command, Outcome, Refusal, Transfer, Work};
 use crate::simulator::wire::{Incoming, places, respond};
 use crate::simulator::{Behaviour, Call, CallKind};
 use crate::{Direction, LedgerEntry, Money};
@@ -208,7 +208,9 @@ fn read_transfer(
     let account = id.parse().unwrap_or(0);
     // A request names no currency.
     let currency = books.account(account).map_or("INR", |it| &it.balance.currency).to_owned();
-    let minor = read_minor(&body.transaction_amount, &currency);
+    let step = books.account(account).map_or(1, Account::step_minor);
+    let minor = read_minor(&body.transaction_amount, &currency)
+        .map(|it| it.saturating_add(step / 2) / step * step);
     Ok(Transfer {
         date: read_date(&body.transaction_date, &body.locale, &body.date_format)?,
         reference: body.receipt_number,

@@ -19,6 +19,7 @@ const BANKS: Rule = ("banks", "A rail for withdrawals lists the banks that it ca
 const RETURNS: Rule = ("returns", "Returns are listed, or the route is absent.");
 const MOVEMENTS: Rule = ("movements", "Movements are listed, or the route is absent.");
 const BALANCES: Rule = ("balances", "Balances are listed, or the route is absent.");
+const DATE: Rule = ("date", "The core's date is within a day of the gateway's.");
 const CLEARING: Rule =
     ("clearing balance", "The clearing account's balance is given, or the route is absent.");
 
@@ -62,6 +63,18 @@ pub(super) fn run(subject: &Subject, number: Option<&str>, checks: &mut Checks) 
     checks.run(UNKNOWN_ACCOUNT, || match core.account(NO_ACCOUNT)? {
         None => Ok(String::new()),
         Some(_) => Err(Miss::Failed(format!("an account for {NO_ACCOUNT}"))),
+    });
+    checks.run(DATE, || {
+        let account = account.ok_or_else(|| Miss::skipped("needs --account"))?;
+        let theirs = core.today(&account.id)?.ok_or_else(|| Miss::skipped("not offered"))?;
+        let ours = subject.zone.day(subject.now);
+        require((theirs - ours).get_days().abs() <= 1, || format!("{theirs}, on {ours}"))?;
+        Ok(match theirs == ours {
+            true => theirs.to_string(),
+            false => {
+                format!("{theirs}, on {ours}: its day is still open, or its time zone differs")
+            }
+        })
     });
     checks.run(CLEARING, || {
         let mut all = Vec::new();

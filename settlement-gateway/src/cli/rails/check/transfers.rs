@@ -8,7 +8,7 @@ use hundi_gateway_runtime::config::rails::SAVINGS;
 use hundi_ledger::money::Currency;
 use hundi_node::money::{parse_amount, parse_currency};
 use hundi_rails::Direction::{In, Out};
-use hundi_rails::{CoreBanking, Lookup, Record, Status, Submitted};
+use hundi_rails::{CoreAccount, CoreBanking, Lookup, Record, Status, Submitted};
 use serde_json::Value;
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ const ACCOUNT: Rule = (
      currency of the rail.",
 );
 const RESTORED: Rule = ("money left", "The check leaves savings and clearing as it found them.");
-/// A check that is given one major unit, in minor units.
+/// A check that is given the test amount, in minor units.
 type Step = fn(&mut Trial, u64) -> Verdict;
 const STEPS: [(Rule, Step); 7] = [
     (
@@ -66,9 +66,14 @@ pub(super) fn run<'a>(
     }
     let mut begun = None;
     checks.run(ACCOUNT, || {
-        let (id, name, currency) = find(rail, number)?;
+        let (CoreAccount { id, name, step_minor, .. }, currency) = find(rail, number)?;
         let unit = parse_amount("1", currency).map_err(|it| Miss::Failed(it.to_string()))?;
-        begun = Some((Trial::begin(rail, (id, currency), wait)?, unit.minor()));
+        // One check sends half of it.
+        let unit = match step_minor {
+            1 => unit.minor(),
+            step => unit.minor().max(step.saturating_mul(2)),
+        };
+        begun = Some((Trial::begin(rail, (id, currency), wait)?, unit));
         Ok(name)
     });
     let Some((mut trial, unit)) = begun else {
@@ -84,11 +89,11 @@ pub(super) fn run<'a>(
     trial.summary()
 }
 
-/// Returns the test account's ID, holder and currency.
+/// Returns the test account and its currency.
 fn find(
     (subject, core): (&Subject, &dyn CoreBanking),
     number: &str,
-) -> Result<(String, String, Currency), Miss> {
+) -> Result<(CoreAccount, Currency), Miss> {
     let missing = || Miss::Failed(format!("no account {number}: check its number"));
     let it = core.account(number)?.ok_or_else(missing)?;
     require((1..=ID_BYTES_MAX).contains(&it.id.len()), || format!("the ID {:?}", it.id))?;
@@ -98,7 +103,7 @@ fn find(
     let currency = parse_currency(&it.currency).ok().filter(|_| is_offered);
     let currency =
         currency.ok_or_else(|| Miss::Failed(format!("the currency {:?}", it.currency)))?;
-    Ok((it.id, it.name, currency))
+    Ok((it, currency))
 }
 
 fn require_unrejected(replies: &[Reply]) -> Result<(), Miss> {
@@ -205,5 +210,8 @@ fn retry_rejected(trial: &mut Trial, unit: u64) -> Verdict {
     let record = trial.adapter().query_record(&lookup)?;
     let status = status_name(record.as_ref());
     require(matches!(status, "failed" | "unknown"), || format!("the status {status}"))?;
+    require(record.is_some() || !trial.core.records_refusals(), || {
+        "no record: the user must be in the head office, to see commands that failed or wait".into()
+    })?;
     trial.require_moved(0)
 }

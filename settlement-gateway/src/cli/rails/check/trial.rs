@@ -54,7 +54,7 @@ impl Moved {
 
 pub(super) struct Trial<'a> {
     subject: &'a Subject<'a>,
-    core: &'a dyn CoreBanking,
+    pub(super) core: &'a dyn CoreBanking,
     /// The savings account's ID.
     account: String,
     currency: Currency,

@@ -2,16 +2,18 @@
 
 use super::{error, read_date};
 use crate::Direction;
-use crate::simulator::core_banking::books::{Books, Command, Line, Outcome, Transfer, Work};
-use crate::simulator::wire::{Incoming, balance_number, major_number, respond};
+use crate::simulator::core_banking::books::{
+    Account, Books, Command, Line, Outcome, Transfer, Work,
+};
+use crate::simulator::wire::{Incoming, balance_number, major_number, places, respond};
 use axum::response::Response;
 use jiff::civil::Date;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-/// Maximum rows per page. Kept small so that tests cross page boundaries.
-const PAGE_SIZE_MAX: usize = 50;
+/// Maximum rows per page.
+const PAGE_SIZE_MAX: usize = 200;
 
 pub(super) fn serve(books: &Books, path: &[&str], request: &Incoming) -> Response {
     let period = match period(request) {
@@ -23,6 +25,10 @@ pub(super) fn serve(books: &Books, path: &[&str], request: &Incoming) -> Respons
         ["savingsaccounts", id] => id.parse().ok().and_then(|id| account(books, id)),
         ["savingsaccounts", id, "transactions", "search"] => {
             id.parse().ok().map(|id| transactions(books, id, &period, request))
+        }
+        ["savingsaccounts", id, "transactions", "template"] => {
+            let found = id.parse().ok().and_then(|id| books.account(id));
+            found.map(|it| json!({ "date": date(books.business_date()), "currency": currency(it) }))
         }
         ["audits"] => Some(audits(books, request)),
         ["businessdate"] => {
@@ -95,9 +101,15 @@ fn account(books: &Books, id: usize) -> Option<Value> {
         "clientName": account.name,
         "status": { "id": 300, "active": true },
         "subStatus": { "block": account.is_blocked },
-        "currency": { "code": account.balance.currency },
+        "currency": currency(account),
         "summary": { "accountBalance": major_number(&account.balance) },
     }))
+}
+
+fn currency(account: &Account) -> Value {
+    let code = &account.balance.currency;
+    let places = if account.multiple.is_some() { 0 } else { places(code) };
+    json!({ "code": code, "decimalPlaces": places, "inMultiplesOf": account.multiple })
 }
 
 fn payment_details(transfer: &Transfer) -> Value {
@@ -138,30 +150,32 @@ fn transactions(
     json!({ "total": rows.len(), "content": Value::from_iter(content) })
 }
 
-/// Lists commands, newest first. A row shows neither its state nor its idempotency key.
+/// Lists commands, newest first. A row shows no idempotency key, and a filter by state is ignored.
 fn audits(books: &Books, request: &Incoming) -> Value {
     let mut rows = match number(request, "savingsAccountId") {
         Some(account) => Vec::from_iter(commands(books, account)),
         None => Vec::from_iter(books.commands.iter().rev()),
     };
-    let (action, wanted) = (request.parameter("actionName"), number(request, "processingResult"));
-    rows.retain(|command| {
-        let state = match command.outcome {
-            Outcome::Done | Outcome::Undone => 1,
-            Outcome::Waiting => 2,
-            Outcome::Rejected => 3,
-            Outcome::Failed(_) => 5,
-        };
-        action.as_ref().is_none_or(|it| it == command.action) && wanted.is_none_or(|it| it == state)
-    });
+    let action = request.parameter("actionName");
+    rows.retain(|command| action.as_ref().is_none_or(|it| it == command.action));
     let mut body = page(request, &rows, |command| {
+        let (state, is_decided) = match command.outcome {
+            Outcome::Done | Outcome::Undone => ("Processed", true),
+            Outcome::Waiting => ("Awaiting Approval", false),
+            Outcome::Rejected => ("Rejected", true),
+            Outcome::Failed(_) => ("Error", false),
+        };
         json!({
             "id": command.id,
             "actionName": command.action,
             "madeOnDate": command.made_at.saturating_mul(1_000),
+            "checker": (command.needs_checker && is_decided).then_some("checker"),
+            "processingResult": (!books.is_old_fineract).then_some(state),
             "commandAsJson": is_set(request, "includeJson").then_some(&command.body),
         })
     });
+    // On PostgreSQL, Fineract counts only the page.
+    body["totalFilteredRecords"] = json!(body["pageItems"].as_array().map(Vec::len));
     if is_set(request, "paged") { body } else { body["pageItems"].take() }
 }
 
