@@ -22,6 +22,7 @@ mod keys;
 mod limits;
 mod mesh;
 mod moment;
+mod monthly_report;
 mod payment;
 mod programs;
 mod rail_cases;
@@ -90,6 +91,7 @@ pub(crate) const GROUPS: &Groups = &[
             "books",
             "close-day",
             "general-ledger",
+            "monthly-report",
             "audit",
         ],
     ),
@@ -289,6 +291,11 @@ enum Command {
     /// Show, export or post the daily general ledger entries.
     #[command(subcommand)]
     GeneralLedger(general_ledger::LedgerCommand),
+    /// Show a month's volumes, losses, exposure and complaints.
+    #[command(after_help = "Examples:
+  hundi-gateway monthly-report
+  hundi-gateway monthly-report 2026-12 --csv 2026-12.csv")]
+    MonthlyReport(monthly_report::ReportArgs),
     /// Verify the books against the journal.
     ///
     /// Recomputes the books from the stored events and evidence. Exits with status 1 if a check
@@ -469,6 +476,7 @@ fn with_client(home: &Home, client: &Client, command: Command) -> Result<Report,
         Command::Books { at, by_account, .. } => books::books(client, at, by_account),
         Command::CloseDay { day, why } => rail_cases::close_day(client, &day, &why),
         Command::GeneralLedger(command) => general_ledger::execute(client, command),
+        Command::MonthlyReport(args) => monthly_report::execute(client, &args),
         Command::Resume { lost, why } => books::resume(&why.attach_to(client), lost),
         Command::Init(_)
         | Command::Manual { .. }

@@ -12,7 +12,8 @@ use hundi_gateway_operations::customers::{
 use hundi_gateway_operations::deposits_withdrawals;
 use hundi_gateway_operations::events::{feed, subjects, webhooks};
 use hundi_gateway_operations::reports::{
-    audit, auditor_workbook, consents, general_ledger, journal, rail_statements, settlements, views,
+    audit, auditor_workbook, consents, general_ledger, journal, monthly, rail_statements,
+    settlements, views,
 };
 use hundi_gateway_operations::system::{clock, crashes, doctor, restores, resume, status};
 use hundi_gateway_payments::accounts::{
@@ -105,6 +106,7 @@ pub(crate) static ADMIN_COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
                 auditor_workbook::commands(),
                 journal::commands(),
                 general_ledger::commands(),
+                monthly::commands(),
                 audit::commands(),
                 rail_statements::commands(),
             ],

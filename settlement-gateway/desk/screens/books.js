@@ -8,6 +8,7 @@ import { useData } from "/desk/data.js";
 import { Days } from "/desk/days.js";
 import { Files } from "/desk/files.js";
 import { Day, Filter } from "/desk/filter.js";
+import { MonthlyReport } from "/desk/monthly-report.js";
 import { Moment, Offer, Tabs, Title, given } from "/desk/parts.js";
 import { useRails } from "/desk/rails/state.js";
 import { refine } from "/desk/route.js";
@@ -75,7 +76,7 @@ function Held() {
     ${given(useData(at(["holds"])), ({ holds }) => html`<${Table} label=${say("books-held")} rows=${holds} columns=${columns} href=${(it) => isExternal(it) && to(["payments", it.hold.reference])} empty=${say("nothing-held")} />`)}`;
 }
 
-const PARTS = { balance: Trial, consolidated: Trial, days: Days, banks: Banks, held: Held, files: Files, audit: Audit };
+const PARTS = { balance: Trial, consolidated: Trial, days: Days, month: MonthlyReport, banks: Banks, held: Held, files: Files, audit: Audit };
 
 export function Books({ place, me }) {
   const [, part = "balance"] = place.path;

@@ -5,6 +5,7 @@ pub mod clock;
 pub mod crashes;
 pub mod journal;
 pub mod members;
+pub mod monthly_report;
 pub mod restores;
 pub mod sandbox;
 pub mod upgrade;

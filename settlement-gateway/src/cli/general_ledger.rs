@@ -37,10 +37,7 @@ pub(crate) enum LedgerCommand {
 
 pub(super) fn execute(client: &Client, command: LedgerCommand) -> Result<Report, Failure> {
     let client = client.patient();
-    let path = |period: &str| {
-        let escaped = String::from_iter(period.trim().bytes().map(|it| format!("%{it:02x}")));
-        format!("/v1/general-ledger/{}", if escaped.is_empty() { "%20" } else { &escaped })
-    };
+    let path = |period: &str| format!("/v1/general-ledger/{}", path_segment(period));
     match command {
         LedgerCommand::Show { period } => {
             let all: Value = client.get(&path(&period))?;
@@ -74,8 +71,14 @@ pub(super) fn execute(client: &Client, command: LedgerCommand) -> Result<Report,
     }
 }
 
+/// Escapes a period as it was typed, so that the gateway says what is wrong with it.
+pub(super) fn path_segment(period: &str) -> String {
+    let escaped = String::from_iter(period.trim().bytes().map(|it| format!("%{it:02x}")));
+    if escaped.is_empty() { "%20".to_owned() } else { escaped }
+}
+
 /// Writes an export, but not over a file that starts with another header.
-fn save(file: &Path, csv: &[u8]) -> Result<(), Failure> {
+pub(super) fn save(file: &Path, csv: &[u8]) -> Result<(), Failure> {
     let header = csv.iter().take_while(|it| !b"\r\n".contains(it)).count();
     let mut start = Vec::new();
     let read = || File::open(file)?.take(header as u64).read_to_end(&mut start);

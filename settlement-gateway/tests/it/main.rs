@@ -50,6 +50,7 @@ mod mail;
 mod memory;
 mod mesh;
 mod mirror;
+mod monthly_report;
 mod news;
 mod noted;
 mod offline_orders;

@@ -121,7 +121,7 @@ fn zone_after_close(last: &ClosedDay, zone: &Zone) -> Option<Zone> {
 }
 
 /// Returns the time zone to use for open days, and the last closed date.
-async fn calendar(app: &Service) -> Result<(Zone, Option<Date>), Problem> {
+pub async fn calendar(app: &Service) -> Result<(Zone, Option<Date>), Problem> {
     let last = app.with_db(|db| notes::last_closed_day(db)).await?;
     let set = &app.state.config.zone;
     let zone =
@@ -130,7 +130,7 @@ async fn calendar(app: &Service) -> Result<(Zone, Option<Date>), Problem> {
 }
 
 /// Returns the days `from..=to`: stored snapshots for closed days, live totals for open ones.
-async fn load_days(
+pub async fn load_days(
     app: &Arc<Service>,
     zone: &Zone,
     from: Date,

@@ -10,6 +10,7 @@ use hundi_gateway_types::base::time_zone::Zone;
 use hundi_journal::movements::Movement;
 use hundi_ledger::id::PublicKey;
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// Past disaster recoveries, used to identify transactions that were posted again after a data
@@ -83,6 +84,11 @@ impl RecoveryHistory {
         lost.map(|it| it.resumed_at)
     }
 
+    /// Returns whether journal events of any time in `span` were lost.
+    pub fn has_gap_in(&self, span: &Range<u64>) -> bool {
+        self.times.iter().any(|it| it.since < span.end && span.start <= it.resumed_at)
+    }
+
     /// Fails if `at` falls in a period of data loss, for which balances would be wrong.
     pub fn check_no_gap(&self, at: u64, zone: &Zone) -> Result<(), Problem> {
         let Some(resumed_at) = self.gap_end(at) else { return Ok(()) };
@@ -109,6 +115,8 @@ mod tests {
         let is_told = |at| recovered.check_no_gap(at, &Zone::default()).is_ok();
         assert!(is_told(noon - day) && is_told(noon) && is_told(noon + 2 * day));
         assert!(!is_told(noon + 1) && !is_told(noon + day));
+        let spans = [0..noon, 0..noon + 3 * day, noon + day..u64::MAX, noon + 3 * day..u64::MAX];
+        assert_eq!(spans.map(|it| recovered.has_gap_in(&it)), [false, true, true, false]);
         assert_eq!(
             [4, 5, 8, 9].map(|event| recovered.is_rebuilt(event)),
             [false, true, true, false]

@@ -138,6 +138,8 @@ fn teller_operations_appear_in_journal_postings_and_audit_export() {
         assert_eq!(sums, listed.collect::<BTreeMap<String, i64>>());
         assert_eq!((sums.remove("till"), sums.remove("till_difference")), (Some(1_000), Some(-1_000)));
         assert_eq!(json!(sums), books["currencies"]["INR"]["accounts"]);
+        let losses = &crate::monthly_report::this_month(&audra)["currencies"]["INR"]["losses"];
+        assert_eq!([&losses["tills_minor"], &losses["total_minor"]], [1_000; 2]);
         let table = String::from_utf8(audra.download(&format!("/v1/journal/{today}.csv?kind=payment"))).unwrap();
         assert!(table.lines().count() == 2 && table.contains(",12.50,INR,Asha,") && table.contains(",'=Tea,"), "{table}");
         assert_eq!(tara.get(&format!("/v1/journal/{today}.csv")).0, 403);

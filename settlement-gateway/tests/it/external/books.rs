@@ -257,6 +257,8 @@ fn won_chargeback_undoes_write_off_on_closed_account() {
         bank.act(&format!("/v1/accounts/{}/close", amina.accounts[0]));
         let accounts = ["provider:flutterwave", "external_losses"];
         assert_eq!(debits(staff, "NGN", accounts), [provider.balance("NGN"), 100_000]);
+        let report = crate::monthly_report::this_month(staff);
+        assert_eq!(report["currencies"]["NGN"]["losses"]["external_minor"], 100_000);
 
         assert!(provider.chargeback(reference(&payment), 101_400, Status::Failed));
         refresh(staff, &payment);

@@ -41,6 +41,8 @@ fn removed_member_stays_suspended_and_its_debt_is_written_off() {
         ours.command(&[&["clearing", "write-off", "--reverse"], &terms[..]].concat());
         ours.command(&[&["operate", "receive-window"], &terms[..]].concat());
         assert_eq!(debits(&ours.staff, "INR", ["interbank_losses:1", "due_from:1"]), [11_000, 0]);
+        let report = crate::monthly_report::this_month(&ours.staff);
+        assert_eq!(report["currencies"]["INR"]["losses"]["interbank_minor"], 11_000);
         let day = &midday_zone().moment(ours.clock.now())[..10];
         ours.staff.read(&format!("/v1/days/{day}"));
     });

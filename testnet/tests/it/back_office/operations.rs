@@ -97,6 +97,12 @@ fn teller_reconciles_cash_drawer_and_auditor_exports_journal() {
     let (_, rows) = download_file(&audra, "Export rows");
     assert!(rows.lines().nth(1).unwrap().ends_with(r#""-4500.00","TARA","Slip 118""#), "{rows}");
     assert_eq!(download_file(&audra, "Posting file").1.lines().count(), 9);
+    open(&audra, &format!("books/month?month={}", &end[..7]));
+    audra.sees("Worst case of cover today").unwrap();
+    save_screenshot(&audra, "desk-monthly-report");
+    let (name, rows) = download_file(&audra, "CSV");
+    assert_eq!(name, format!("report-{}.csv", &end[..7]));
+    assert!(rows.contains("Losses,Till shortages"), "{rows}");
     open(&audra, "books/audit");
     let (name, file) = download_file(&audra, "Download audit workbook");
     // The month may have changed since the test began.
