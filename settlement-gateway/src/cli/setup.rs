@@ -1,6 +1,7 @@
 //! Initial setup commands: `init` creates the data directory and `root` creates the root key.
 
 pub(super) mod production;
+mod rules;
 mod spares;
 
 use super::run::SettingsArgs;

@@ -1,5 +1,6 @@
 //! The `setup` command: creates a production bank with safe settings, and its proxy's configuration.
 
+use super::rules::Rules;
 use super::spares::{self, SPARE_BANKS_MAX, SpareArgs};
 use super::{check_mirror, create, failure};
 use crate::cli::run::{SettingsArgs, flag_setting};
@@ -51,6 +52,9 @@ pub(crate) struct SetupArgs {
     /// Calling code of phone numbers without one.
     #[arg(long, value_name = "CODE", default_value = "+91")]
     phone_country: String,
+    /// Follow a regulator's rules for offline payments. This alone does not make a bank compliant.
+    #[arg(long, value_enum, ignore_case = true, value_name = "COUNTRY")]
+    rules: Option<Rules>,
     /// Folder on another disk, for the mirror, the operations file and the backups.
     #[arg(long, value_name = "DIR")]
     second_disk: PathBuf,
@@ -163,6 +167,9 @@ pub(crate) fn execute(dir: &Path, args: SetupArgs) -> Result<Report, Failure> {
     let mut add = |label, text: String| shown += &paragraph(label, &text);
     add("settings     ", home.dir().join(keys::SETTINGS_FILE).display().to_string());
     add("proxy        ", format!("install Caddyfile or nginx.conf from {}", home.dir().display()));
+    for (label, text) in args.rules.into_iter().flat_map(Rules::describe) {
+        add(label, (*text).to_owned());
+    }
     add("second disk  ", format!("{} gets the mirror and a daily backup", second.display()));
     match &args.offsite {
         Some(address) => {
@@ -271,8 +278,10 @@ fn settings(
     let given = all.iter().map(|(key, text)| flag_setting("an option", key, text.clone()));
     Settings::gather(given.collect()).map_err(Failure::usage)?;
     // A JSON string is also a TOML string.
-    let lines =
+    let mut lines =
         String::from_iter(all.iter().map(|(key, text)| format!("{key} = {}\n", json!(text))));
+    let limits = args.rules.into_iter().flat_map(Rules::limits);
+    lines.extend(limits.map(|(name, major)| format!("currency_limits.{name} = {major}\n")));
     Ok(format!("# /usr/share/hundi-gateway/gateway.toml explains every setting.\n{lines}"))
 }
 

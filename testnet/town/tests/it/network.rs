@@ -6,6 +6,7 @@ mod cover;
 mod customers;
 mod debts;
 mod disasters;
+mod rules;
 mod uplinks;
 mod wallet_api;
 
