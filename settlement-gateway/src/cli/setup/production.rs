@@ -167,7 +167,7 @@ pub(crate) fn execute(dir: &Path, args: SetupArgs) -> Result<Report, Failure> {
     let mut add = |label, text: String| shown += &paragraph(label, &text);
     add("settings     ", home.dir().join(keys::SETTINGS_FILE).display().to_string());
     add("proxy        ", format!("install Caddyfile or nginx.conf from {}", home.dir().display()));
-    for (label, text) in args.rules.into_iter().flat_map(Rules::describe) {
+    for (label, text) in args.rules.into_iter().flat_map(|it| it.describe(has_sms(&home))) {
         add(label, (*text).to_owned());
     }
     add("second disk  ", format!("{} gets the mirror and a daily backup", second.display()));
@@ -212,6 +212,12 @@ pub(crate) fn execute(dir: &Path, args: SetupArgs) -> Result<Report, Failure> {
         "spares": spares::to_json(&reserved),
     });
     Ok(Report::new(shown, json))
+}
+
+/// Whether the gateway would find an SMS provider. For a new bank, only the environment can name one.
+fn has_sms(home: &Home) -> bool {
+    let loaded = SettingsArgs::from_environment().load_settings(home, Vec::new());
+    loaded.is_ok_and(|(settings, _)| settings.rails().is_ok_and(|it| it.sms.is_some()))
 }
 
 /// Returns the absolute paths of the second disk's and the offline keys' folders.
@@ -275,6 +281,8 @@ fn settings(
         ("backup_recipients", recipient),
     ];
     all.extend(args.offsite.as_ref().map(|address| ("offsite", address.to_string())));
+    let preset = args.rules.into_iter().flat_map(Rules::settings);
+    all.extend(preset.map(|&(key, text)| (key, text.to_owned())));
     let given = all.iter().map(|(key, text)| flag_setting("an option", key, text.clone()));
     Settings::gather(given.collect()).map_err(Failure::usage)?;
     // A JSON string is also a TOML string.

@@ -58,6 +58,9 @@ fn bank_with_indias_rules_settles_nothing_beyond_them() {
     let parent = tempfile::tempdir().unwrap();
     let (said, dir) = set_up(parent.path(), &["--rules", "India"]);
     assert!(said.contains("at most 500 INR at once and 2,000 INR in all"), "{said}");
+    assert!(said.contains("no SMS provider is set up"), "{said}");
+    let written = fs::read_to_string(dir.join("gateway.toml")).unwrap();
+    assert!(written.contains("\ntext_alerts = \"each\"\n"), "{written}");
     let _process = spawn_with(&dir, &["--api", "127.0.0.1:0"], &NO_PUBLIC_LISTENER);
     let bank = connect(&dir);
     let limits = &bank.read("/v1/risk/limits?currency=INR")["currencies"]["INR"];
