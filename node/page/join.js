@@ -87,7 +87,7 @@ export function Join({ own, invitation, isPrivate, look, redraw }) {
     try {
       stay();
       isJoining = true;
-      await ask("/v1/join", { invitation: entered });
+      await ask("/v1/join", { invitation: entered, consent: language });
       dropInvitation();
       if (wantsLock) go("Lock");
       await look();
@@ -125,7 +125,7 @@ export function Join({ own, invitation, isPrivate, look, redraw }) {
       <div class="body">${terms && RecoveryTerms(terms)}${platform.Invitation && !busy && html`<${platform.Invitation} link=${link} />`}${unsafe
         ? html`<div class="note problem" role="alert"><b>${say(`join-${unsafe}`)}</b><p>${say(`join-${unsafe}-why`)}</p><${Copy} text=${link} label=${say("copy-invitation")} /></div>`
         : html`<label class="tick"><input type="checkbox" checked=${wantsLock} onChange=${() => setWantsLock(!wantsLock)} />${say("join-lock")}</label>`}
-        ${trouble}${typed}${unsafe ? html`<${RoleChoice} />` : !terms && html`<p class="lead">${say("first")}</p>`}</div>
+        ${trouble}${typed}<p class="small">${say("join-consent")}</p>${unsafe ? html`<${RoleChoice} />` : !terms && html`<p class="lead">${say("first")}</p>`}</div>
       <${Dock}>${unsafe ? html`<button class="or" disabled=${busy} onClick=${join}>${say("join-anyway")}</button>` : [true, false].map(joinAs)}</${Dock}></section>`;
   }
   const welcome = storage.getItem(HAD_WALLET) ? "wallet-deleted" : "welcome";

@@ -269,7 +269,7 @@ impl BankLink {
                 let invitation = body["invitation"].as_str().map(enrolment::parse_invitation);
                 let invitation = invitation.transpose()?;
                 membership.sync_clock().await?;
-                let joined = membership.join(invitation).await?;
+                let joined = membership.join(invitation, body["consent"].as_str()).await?;
                 self.update_uplinks();
                 json!(joined)
             }
@@ -377,7 +377,7 @@ async fn poll(weak: Weak<BankLink>) {
         if link.is_online() && membership.digits().is_some() {
             polls += 1;
             let is_due = polls < FAST_POLLS || polls.is_multiple_of(SLOW_POLL);
-            if is_due && let Err(problem) = membership.join(None).await {
+            if is_due && let Err(problem) = membership.join(None, None).await {
                 tracing::debug!(problem.detail, "cannot poll for the confirmation");
             }
         }

@@ -54,7 +54,8 @@ enum Command {
     /// Join a bank with its invitation link, or replace a wallet with its recovery code.
     ///
     /// The device then synchronises with the bank over the internet, and its wallet has online
-    /// payments, vouchers and groups.
+    /// payments, vouchers and groups. Joining records your consent to offline payments, whose terms
+    /// this command shows first.
     #[command(after_help = r#"Examples:
   hundi join "INVITATION-LINK"
   hundi join pay.example.org RECOVERY-CODE"#)]

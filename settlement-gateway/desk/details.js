@@ -5,16 +5,23 @@ import { at, to } from "/desk/address.js";
 import { useData, useDraft } from "/desk/data.js";
 import { Field } from "/desk/fields.js";
 import { request } from "/desk/kinds.js";
+import { deviceName } from "/desk/owner.js";
 import { Exact, Facts, Moment, Offer, given } from "/desk/parts.js";
 import { Result } from "/desk/result.js";
 import { onlyReads } from "/desk/role.js";
 import { Sending } from "/desk/send.js";
 import { birthday } from "/desk/when.js";
-import { say } from "/desk/words.js";
+import { has, say } from "/desk/words.js";
 
-const FIELDS = ["phone", "email", "address", "born", "document", "main_number", "notes"];
+const FIELDS = ["phone", "email", "address", "born", "document", "main_number", "language", "notes"];
 
 export const useDetails = (account) => useData(at(["accounts", account, "details"]));
+
+const languageName = (tag) => (has(`language-${tag}`) ? say(`language-${tag}`) : tag);
+
+/** When each device joined with its owner's consent to offline payments. */
+const consents = (owner, all) => all?.map(({ device, created_at: time, language }) => html`<div key=${device}><${Moment} at=${time} />, <a href=${to(["devices", device])}>${deviceName(device, owner)}</a>, ${languageName(language)}</div>`)
+  ?? html`<span class="soft">${say("not-known")}</span>`;
 
 /** Only what was changed is sent: a colleague may have changed the rest. */
 function Change({ account, known, me, done }) {
@@ -42,9 +49,10 @@ export function Details({ owner, me }) {
     open(false);
     setDeed(it.status === "done" ? null : it);
   };
-  const shown = (name, text) => (name === "born" ? birthday(text) : html`<span class="written">${text}</span>${name === "main_number" && html` <span class="soft small">${say("main-number-note")}</span>`}`);
+  const shown = (name, text) => (name === "born" ? birthday(text) : name === "language" ? languageName(text) : html`<span class="written">${text}</span>${name === "main_number" && html` <span class="soft small">${say("main-number-note")}</span>`}`);
   const facts = (known) => html`<div class="narrow"><${Facts} of=${[
       ...FIELDS.map((name) => [say(`field-${name}`), known[name] ? shown(name, known[name]) : html`<span class="soft">${say("not-known")}</span>`]),
+      [say("offline-consent"), consents(owner, known.offline_consents)],
       [say("field-village"), village?.village && html`<a href=${to(["villages", village.village])}>${village.village}</a>`],
       [say("village"), village?.box && say("village-is", village)], [say("long-number"), html`<${Exact} text=${account} copies />`],
     ]} />${known.own_changes?.map(({ at: time, what, was }) => html`<p class="soft small"><${Moment} at=${time} />: ${say("own-change", { what: say(`field-${what}`), was: was || say("not-known") })}</p>`)}</div>

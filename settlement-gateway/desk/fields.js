@@ -12,7 +12,7 @@ import { has, readSum, say } from "/desk/words.js";
 export const CHOICES = {
   role: ["support", "teller", "reviewer", "admin", "auditor"], reason: ["lost", "decision"], tier: ["0", "1", "2", "3"],
   way: ["online", "offline", "cash_in", "cash_out", "transfers", "refunds", "requests", "shares", "rules"],
-  action: ["hold", "refuse", "off"], outcome: ["succeeded", "failed"],
+  action: ["hold", "refuse", "off"], outcome: ["succeeded", "failed"], language: ["en", "hi"],
   group: ["everybody", "tier0", "tier1", "tier2", "tier3", "shops", "villages"],
   "rail-booking-type": ["top_up", "settlement", "charge", "commission", "loss", "unidentified", "opening_balance", "earlier_fees"],
   "external-step-type": ["reversal", "refund", "chargeback", "reinstatement", "write_off"],

@@ -54,6 +54,7 @@ pub(crate) fn all(app: &Service, tick: Duration) -> Vec<Job> {
         webhook_delivery::job(),
         events::family::digest::job(),
         web_push::job(),
+        events::text_alerts::job(),
         system::backups::job(),
         system::doctor::job(),
         interbank::membership::job(),

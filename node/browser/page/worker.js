@@ -166,12 +166,12 @@ async function askBank(path, body, headers = {}, patience = PATIENCE) {
   return said;
 }
 
-/** Joins with an invitation, or asks what has become of that. */
-async function join(invitation) {
+/** Joins with an invitation, or asks what has become of that. `consent` is the language of the terms that were accepted. */
+async function join(invitation, consent) {
   const bank = await askBank("/v1/bank");
   const { answer, refused } = tell({ join: { bank, origin: location.origin, invitation } });
   if (refused) throw Object.assign(new Error(refused.detail), refused);
-  const joined = await askBank("/v1/join", answer);
+  const joined = await askBank(consent ? `/v1/join?consent=${encodeURIComponent(consent)}` : "/v1/join", answer);
   tell({ joined });
   connect(BANK);
   return joined;
@@ -311,7 +311,7 @@ async function answer({ path, body }, patience) {
     tell({ ask: { path: "/v1/bank/response", body: { path, body: news } } });
     return { answer: response };
   }
-  if (path === "/v1/join") return { answer: await join(body.invitation) };
+  if (path === "/v1/join") return { answer: await join(body.invitation, body.consent) };
   if (path !== "/v1/question") return askDevice(path, body);
   const { answer, refused } = tell({ question: body });
   return { answer, refused };

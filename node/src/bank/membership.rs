@@ -141,10 +141,22 @@ impl Membership {
     }
 
     /// Redeems an invitation. With `None`, polls for the confirmation of the previous one.
+    /// `consent` is the language in which the owner has accepted the terms of offline payments.
     ///
     /// # Errors
     /// Fails if the bank rejects the request or is unreachable. Retrying is safe.
-    pub async fn join(&self, invitation: Option<Invitation>) -> Result<Joined, Problem> {
+    pub async fn join(
+        &self,
+        invitation: Option<Invitation>,
+        consent: Option<&str>,
+    ) -> Result<Joined, Problem> {
+        let path = match consent {
+            None => "/v1/join".to_owned(),
+            Some(tag) if tag.chars().all(|it| it.is_ascii_alphanumeric() || it == '-') => {
+                format!("/v1/join?consent={tag}")
+            }
+            Some(_) => return Err(Refusal::input("`consent` must be a language tag").into()),
+        };
         let mut enrolment = self.stored().enrolment;
         enrolment.invitation = invitation.or(enrolment.invitation);
         let body = json!(enrolment.join_request(self.network, &self.keys)?);
@@ -153,7 +165,7 @@ impl Membership {
             // device can retry it.
             self.update(|stored| stored.enrolment.invitation = enrolment.invitation)?;
         }
-        let joined: Joined = self.client.send(BankRequest::new("/v1/join", Some(body))).await?;
+        let joined: Joined = self.client.send(BankRequest::new(&path, Some(body))).await?;
         enrolment.record_joined(joined.confirmed);
         self.update(|stored| stored.enrolment = enrolment)?;
         Ok(joined)

@@ -12,12 +12,15 @@ use hundi_node::command_line::{Failure, Report, paragraph, tell};
 use hundi_node::device;
 use hundi_node::home::{Home, HomeError};
 use hundi_node::money::{parse_currency, show};
+use hundi_node::pages::WALLET;
 use hundi_node::pasted::pasted_whole;
 use hundi_service::enrolment::{self, Invitation};
 use hundi_service::online::BankRequest;
 use serde_json::json;
 use std::io::{IsTerminal, stderr, stdin};
 use std::path::Path;
+
+const TERMS_LANGUAGE: &str = "en";
 
 /// `code` is the rest of the link, or a recovery code after the bank's address.
 pub(super) fn join(
@@ -39,8 +42,19 @@ pub(super) fn join(
         let unusable = || Failure::usage(anyhow!("--dry-run needs an unused recovery code"));
         return Ok(Report::new(warning.ok_or_else(unusable)?, json!({ "recovery": preview })));
     }
-    warning.as_deref().map_or(Ok(()), confirm)?;
+    if invitation.is_some() {
+        let question =
+            if warning.is_some() { "Agree, and replace your wallet?" } else { "Agree, and join?" };
+        confirm(&(warning.unwrap_or_default() + &terms()?), question)?;
+    }
     runtime.block_on(enrol(dir, client, invitation, preview))
+}
+
+/// Says to what joining consents, in the words of the wallet's join screen.
+fn terms() -> Result<String, Failure> {
+    let words = WALLET.languages().into_iter().find(|(tag, _)| *tag == TERMS_LANGUAGE);
+    let terms = words.and_then(|(_, mut words)| words.remove("join-consent"));
+    Ok(paragraph("", &terms.ok_or_else(|| Failure::lacks(anyhow!("the terms are missing")))?))
 }
 
 /// Says what a recovery does, unless its code is used already.
@@ -65,18 +79,18 @@ fn describe(preview: &RecoveryPreview) -> Result<Option<String>, Failure> {
 }
 
 /// Shows a warning, and asks a person at a terminal whether to go on.
-fn confirm(warning: &str) -> Result<(), Failure> {
+fn confirm(warning: &str, question: &str) -> Result<(), Failure> {
     tell(warning.trim_end());
     if !(stdin().is_terminal() && stderr().is_terminal()) {
         return Ok(());
     }
-    tell("Replace your wallet? [y/N]");
+    tell(format!("{question} [y/N]"));
     let mut answer = String::new();
     stdin().read_line(&mut answer).map_err(Failure::lacks)?;
     if ["y", "yes"].iter().any(|it| answer.trim().eq_ignore_ascii_case(it)) {
         return Ok(());
     }
-    Err(Failure::refused(anyhow!("nothing has changed, and the code still works")))
+    Err(Failure::refused(anyhow!("nothing has changed, and the link or code still works")))
 }
 
 /// Finds the bank and the invitation in a link, which may be wrapped or inside a message.
@@ -129,7 +143,7 @@ async fn enrol(
     let membership = Membership::open(home, keys, client)?;
     membership.sync_clock().await.map_err(failure)?;
     let joined = match invitation {
-        Some(_) => membership.join(invitation).await.map(drop),
+        Some(_) => membership.join(invitation, Some(TERMS_LANGUAGE)).await.map(drop),
         None => membership.join_enrolled().await,
     };
     joined.map_err(failure)?;

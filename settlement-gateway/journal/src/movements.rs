@@ -85,6 +85,18 @@ pub struct Movements {
     total: i128,
 }
 
+/// Returns what a transaction adds to the total balance of a customer, whose account, loan and
+/// reserves `is_own` selects. Includes committed credit, so that it cancels out the reserve that it
+/// funds.
+pub fn net_change(transaction: &Transaction, is_own: impl Fn(&Account) -> bool) -> i128 {
+    let postings = transaction.postings().iter();
+    let is_lent = |it: &Posting| is_own(&it.account) && !matches!(it.account, Account::Customer(_));
+    let lends = postings.clone().any(is_lent);
+    let own = postings
+        .filter(|it| is_own(&it.account) || (lends && it.account == Account::CreditCommitted));
+    own.map(Posting::signed).sum()
+}
+
 impl Bank {
     /// Prepares a query of a customer's balance changes in one currency.
     pub fn movements(&self, customer: CustomerId, currency: Currency) -> Movements {
@@ -241,25 +253,11 @@ impl Movements {
         }
     }
 
-    /// The postings that affect the customer's total. Includes committed credit, so that it cancels
-    /// out the reserve that it funds.
-    fn own<'t>(&self, transaction: &'t Transaction) -> impl Iterator<Item = &'t Posting> {
-        let postings = transaction.postings();
-        let is_lent = |posting: &Posting| {
-            let is_own = self.is_own(&posting.account);
-            is_own && !matches!(posting.account, Account::Customer(_))
-        };
-        let lends = postings.iter().any(is_lent);
-        postings.iter().filter(move |posting| {
-            self.is_own(&posting.account) || (lends && posting.account == Account::CreditCommitted)
-        })
-    }
-
     fn change(&self, transaction: &Transaction) -> i128 {
         if transaction.currency() != self.currency {
             return 0;
         }
-        self.own(transaction).map(Posting::signed).sum()
+        net_change(transaction, |account| self.is_own(account))
     }
 
     fn other(&self, transaction: &Transaction, change: i128) -> Option<Account> {

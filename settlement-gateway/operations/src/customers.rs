@@ -15,3 +15,4 @@ pub mod phone_verification;
 pub mod profile;
 pub mod recovery_codes;
 pub mod search;
+pub(crate) mod sms;

@@ -124,11 +124,26 @@ pub struct BackOffice {
     pub first_payment_after_h: u32,
     /// Default calling code for phone numbers entered without one.
     pub phone_country: u16,
+    /// Whether and when customers get a text message about their debits.
+    pub text_alerts: TextAlerts,
+    /// The language tag of text alerts to customers whose own language is not known.
+    pub text_language: String,
     /// Rate limits and network restrictions for API clients.
     pub programs: ApiClientPolicy,
     /// Sandbox mode: customers who sign up through an app are approved and funded automatically. It
     /// can be enabled only in code, not by a settings file or environment variable.
     pub is_sandbox: bool,
+}
+
+/// When customers get a text message about their debits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TextAlerts {
+    /// Never.
+    Off,
+    /// As soon as the bank posts each debit.
+    Each,
+    /// Each morning, for the debits of the day before.
+    Daily,
 }
 
 /// Rate limits and network restrictions for customers' API clients.
@@ -167,6 +182,8 @@ impl Default for BackOffice {
             posting_columns: Column::USUAL.to_vec(),
             first_payment_after_h: 0,
             phone_country: 91,
+            text_alerts: TextAlerts::Off,
+            text_language: "en".to_owned(),
             programs: ApiClientPolicy::default(),
             is_sandbox: false,
         }

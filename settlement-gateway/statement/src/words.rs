@@ -17,10 +17,18 @@ pub enum Language {
 impl Language {
     /// Parses a language tag such as `hi` or `hi-IN`, falling back to English.
     pub fn of(tag: &str) -> Language {
-        match tag.split('-').next() {
-            Some(tag) if tag.eq_ignore_ascii_case("hi") => Language::Hi,
-            _ => Language::En,
-        }
+        Self::parse(tag).unwrap_or_default()
+    }
+
+    /// Like [`Language::of`], but returns `None` for a language without translations.
+    pub fn parse(tag: &str) -> Option<Language> {
+        let primary = tag.split('-').next()?;
+        [Language::En, Language::Hi].into_iter().find(|it| primary.eq_ignore_ascii_case(it.tag()))
+    }
+
+    /// Returns the BCP 47 language tag.
+    pub fn tag(self) -> &'static str {
+        self.words().tag
     }
 
     /// Returns the name of a month, numbered from 1.

@@ -11,7 +11,7 @@ use hundi_gateway_service::safety::recovery_records::{self, Fact};
 use hundi_gateway_service::validate::{self, email, lines};
 use hundi_gateway_service::{Service, parse};
 use hundi_gateway_storage::db::holders::{self, Phone};
-use hundi_gateway_storage::db::{Database, customer_details};
+use hundi_gateway_storage::db::{Database, customer_details, offline_consents};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::dto::change_requests::ApprovalReason;
@@ -21,6 +21,7 @@ use hundi_gateway_types::dto::staff::Role::{Reviewer, Support};
 use hundi_journal::account::CustomerId;
 use hundi_service::money::plain_digit;
 use hundi_service::pasted::quoted;
+use hundi_statement::Language;
 use jiff::civil::Date;
 use serde_json::Value;
 
@@ -70,6 +71,7 @@ pub(crate) async fn show(app: &Service, account: CustomerId) -> Result<Person, P
             accounts,
             own_changes: customer_details::own_changes(db, &account)?,
             paused: customer_details::paused(db, &account)?,
+            offline_consents: offline_consents::of_owner(db, &account)?,
         })
     })
     .await
@@ -174,6 +176,12 @@ fn normalise_details(app: &Service, typed: SetDetails) -> Result<SetDetails, Pro
         address: each(typed.address, &|text| line(text, "postal address"))?,
         document: each(typed.document, &|text| line(text, "document"))?,
         main_number: each(typed.main_number, &|text| line(text, "number"))?,
+        language: each(typed.language, &|text| {
+            let unknown =
+                || format!("{} is not a language of text alerts: use en or hi", quoted(text));
+            let language = Language::parse(text.trim()).ok_or_else(|| Problem::input(unknown()))?;
+            Ok(language.tag().to_owned())
+        })?,
         notes: each(typed.notes, &|text| lines(text, "this note"))?,
     })
 }
@@ -204,6 +212,7 @@ fn store_details(
             born: or(&new.born, &current.born),
             document: or(&new.document, &current.document),
             main_number: or(&new.main_number, &current.main_number),
+            language: or(&new.language, &current.language),
             notes: or(&new.notes, &current.notes),
         }
     };

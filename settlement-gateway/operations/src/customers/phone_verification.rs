@@ -1,18 +1,16 @@
 //! Phone verification: a customer proves by a text message that their number is theirs.
 
-use hundi_gateway_external::external::rails::ExternalState;
+use super::sms::{self, Delivery};
 use hundi_gateway_service::command::{self, act, change, read};
 use hundi_gateway_service::current_customer::AccessLevel::Authenticated;
 use hundi_gateway_service::current_customer::{Call, Command, Customer};
 use hundi_gateway_service::error::Problem;
-use hundi_gateway_service::{Service, account_ref, random, run_on_thread};
+use hundi_gateway_service::{Service, account_ref, random};
 use hundi_gateway_storage::db::collections::Collection;
 use hundi_gateway_storage::db::holders::{self, Holder};
 use hundi_gateway_types::base::error_code::ErrorCode;
-use hundi_gateway_types::base::redact::redact;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::rails::{PhoneCode, PhoneVerification};
-use hundi_rails::{CallError, Submitted};
 use hundi_service::money::plain_digit;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -115,7 +113,7 @@ async fn send(call: Call) -> Result<PhoneVerification, Problem> {
 }
 
 async fn send_code(Call { app, by: me, .. }: Call) -> Result<PhoneVerification, Problem> {
-    let sms = app.rails.sms.as_ref().map(Arc::clone).ok_or_else(|| {
+    let provider = app.rails.sms.as_ref().map(Arc::clone).ok_or_else(|| {
         Problem::conflict("this bank does not verify numbers by text message: visit a branch")
             .with_code(ErrorCode::NoSms)
     })?;
@@ -146,20 +144,10 @@ async fn send_code(Call { app, by: me, .. }: Call) -> Result<PhoneVerification, 
     })?;
     let text = format!("{code} is your {} verification code. Never share it.", app.state.bank_name);
     let phone = holder.phone.as_str().to_owned();
-    let sent = run_on_thread(move |_| sms.send_sms(&phone, &text)).await;
-    // A message with an unknown outcome may be billed, so it counts towards `SEND_LIMITS`.
-    let is_unsent = matches!(sent, Ok(Ok(Submitted::Rejected(_)) | Err(CallError::NotSent(_))));
-    let error = match sent {
-        Ok(Ok(Submitted::Accepted | Submitted::Checkout(_))) => None,
-        Ok(Ok(Submitted::Rejected(message))) => Some(message),
-        Ok(Err(error)) => Some(error.to_string()),
-        Err(problem) => Some(problem.to_dto().detail),
-    };
-    let error = error.map(|it| redact(&it.replace(&code, "[code]"), ""));
-    app.domain::<ExternalState>().sms_error().clone_from(&error);
-    if let Some(error) = error {
-        tracing::warn!(error, "a text message was not sent");
-        app.monitor.metrics.record_sms_failure();
+    let delivery = sms::send(&app, provider, (phone, text), Some(&code)).await;
+    if delivery != Delivery::Accepted {
+        // A message with an unknown outcome may be billed, so it counts towards `SEND_LIMITS`.
+        let is_unsent = delivery != Delivery::Unknown;
         let updated = update(&app, &me, move |it, _| {
             if !is_unsent {
                 // This send would otherwise prolong an earlier code.

@@ -69,6 +69,11 @@ impl RecoveryHistory {
             && self.processed_until.get(device).is_some_and(|until| sequence < *until)
     }
 
+    /// Returns the time at which the bank resumed after the last data loss before a journal event.
+    pub fn last_loss(&self, event: u64) -> Option<u64> {
+        self.times.iter().rfind(|it| it.first <= event).map(|it| it.resumed_at)
+    }
+
     /// If a movement was posted again after a data loss, returns the start of the lost period.
     pub fn lost_since(&self, movement: &Movement) -> Option<u64> {
         let is_resubmitted = |(device, at)| self.is_resubmitted(movement.event, (&device, at));

@@ -3,6 +3,9 @@
 //! The first device to redeem an invitation is linked to its account and can receive payments at
 //! once. It gets its name, funds and offline limit after staff have checked the verification code
 //! that it displays ([`crate::http::admin`]). A recovery code needs no such check.
+//!
+//! A wallet that has shown the terms of offline payments adds `?consent=LANGUAGE`. That is not in the
+//! body, because gateways of earlier releases refuse unknown fields.
 
 use super::PublicState;
 use axum::Json;
@@ -13,24 +16,38 @@ use hundi_gateway_operations::customers::recovery_codes;
 use hundi_gateway_payments::mandates::offline;
 use hundi_gateway_payments::offline::grants;
 use hundi_gateway_service::error::Problem;
-use hundi_gateway_service::input::Body;
+use hundi_gateway_service::input::{Body, QueryResult};
 use hundi_gateway_service::parse;
-use hundi_gateway_storage::db::created;
-use hundi_gateway_storage::db::{Device, Guest, InvitationId};
+use hundi_gateway_storage::db::{Device, Guest, InvitationId, created, offline_consents};
 use hundi_gateway_storage::journal::AccountRow;
 use hundi_gateway_types::base::error_code::ErrorCode;
+use hundi_gateway_types::dto::customer_details::OfflineConsent;
 use hundi_journal::input::Input;
 use hundi_ledger::id::{AuthorId, SealingKey, Signature};
 use hundi_ledger::join::JoiningDevice;
 use hundi_node::duration::in_words;
 use hundi_node::parse_invitation;
+use serde::Deserialize;
+
+/// The longest language tag that RFC 5646 asks implementations to hold.
+const LANGUAGE_BYTES_MAX: usize = 35;
+
+#[derive(Deserialize)]
+pub(super) struct JoinQuery {
+    /// The language in which the customer has read the terms of offline payments, and accepted them.
+    consent: Option<String>,
+}
 
 pub(super) async fn join(
     State(public): PublicState,
     headers: HeaderMap,
+    query: QueryResult<JoinQuery>,
     Body(body): Body<Join>,
 ) -> Result<Json<Joined>, Problem> {
-    let app = &public.app;
+    let (app, JoinQuery { consent }) = (&public.app, query?.0);
+    if !consent.as_deref().is_none_or(is_language_tag) {
+        return Err(Problem::input("`consent` must be a language tag, such as en or hi"));
+    }
     let invitation = parse_invitation(&body.invitation).map_err(|_| unknown())?;
     let author: AuthorId = parse(&body.author, "author")?;
     let sealing: SealingKey = parse(&body.sealing_key, "sealing key")?;
@@ -86,6 +103,11 @@ pub(super) async fn join(
         if is_new {
             created::name_account(db, customer, row, joined)?;
         }
+        if let Some(language) = consent {
+            let consent =
+                OfflineConsent { device: author.to_string(), created_at: joined, language };
+            offline_consents::record(db, (customer, author.key), consent)?;
+        }
         db.note_device(&author.key, &device)
     });
     write.await?;
@@ -103,6 +125,12 @@ pub(super) async fn preview(
 ) -> Result<Json<RecoveryPreview>, Problem> {
     let secret = parse_invitation(&body.invitation).map_err(|_| unknown())?;
     recovery_codes::preview(&public.app, &secret).await?.map(Json).ok_or_else(unknown)
+}
+
+fn is_language_tag(text: &str) -> bool {
+    (2..=LANGUAGE_BYTES_MAX).contains(&text.len())
+        && text.starts_with(|it: char| it.is_ascii_alphabetic())
+        && text.chars().all(|it| it.is_ascii_alphanumeric() || it == '-')
 }
 
 fn unknown() -> Problem {

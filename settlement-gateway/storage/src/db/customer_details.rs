@@ -178,6 +178,9 @@ fn merge_details(mut stays: Details, goes: Details) -> Details {
         let between = if stays.document.is_empty() { "" } else { "; " };
         stays.document = format!("{}{between}{}", stays.document, goes.document);
     }
+    if stays.language.is_empty() {
+        stays.language = goes.language;
+    }
     let mut also = Vec::new();
     for (own, other) in [
         (&mut stays.phone, goes.phone),

@@ -26,6 +26,9 @@ pub struct Details {
     /// The customer's number in the core banking system.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub main_number: String,
+    /// The language of text alerts. Without it, they use the one in which the customer last joined.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub language: String,
     /// Internal staff notes, hidden from the customer.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub notes: String,
@@ -48,6 +51,8 @@ pub struct SetDetails {
     pub document: Option<String>,
     /// The customer's number in the core banking system, on one line.
     pub main_number: Option<String>,
+    /// The language of text alerts: `en` or `hi`.
+    pub language: Option<String>,
     /// Internal staff notes, which may span several lines.
     pub notes: Option<String>,
 }
@@ -124,6 +129,20 @@ pub struct Person {
     /// The block on outgoing payments, if the accounts are paused.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub paused: Option<Pause>,
+    /// The customer's consents to offline payments, one for each device, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub offline_consents: Vec<OfflineConsent>,
+}
+
+/// A customer's consent to offline payments, given when a device joined.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct OfflineConsent {
+    /// The ID of the device.
+    pub device: String,
+    /// When the bank received the consent, in Unix seconds.
+    pub created_at: u64,
+    /// The language in which the device showed the terms, such as `hi`.
+    pub language: String,
 }
 
 /// A customer's self-service change to a personal detail.

@@ -1,6 +1,7 @@
 //! Every setting's name, valid values and parser.
 
 use super::{CURRENCY_LIMITS, OFFSITE, OUTBOUND_PROXY, STORE, Settings};
+use crate::config::TextAlerts;
 use crate::config::android::{SIGNALS_ALLOWED, parse_signals};
 use crate::config::compat::CompatApi;
 use crate::config::export_columns::Column;
@@ -311,6 +312,26 @@ pub const KEYS: &[Key] = &[
             let code = text.strip_prefix('+').unwrap_or(text).parse().ok();
             code.filter(|code| (1..1_000).contains(code))
                 .map(|code| it.back_office.phone_country = code)
+        },
+    },
+    Key {
+        name: "text_alerts",
+        allowed: "off, each or daily",
+        set: |it, text| {
+            it.back_office.text_alerts = match text {
+                "off" => TextAlerts::Off,
+                "each" => TextAlerts::Each,
+                "daily" => TextAlerts::Daily,
+                _ => return None,
+            };
+            Some(())
+        },
+    },
+    Key {
+        name: "text_language",
+        allowed: "en or hi",
+        set: |it, text| {
+            matches!(text, "en" | "hi").then(|| it.back_office.text_language = text.to_owned())
         },
     },
     Key {

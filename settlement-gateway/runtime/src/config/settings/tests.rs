@@ -30,6 +30,8 @@ fn example_file_lists_every_setting_with_its_default() {
             "limit_tiers" => "0.5:900, 1:50",
             "public_url" | "backoffice_url" | "origins" => "https://pay.example.org",
             "time_zone" => "Asia/Kolkata",
+            "text_alerts" => "each",
+            "text_language" => "hi",
             "compat" => "payapp",
             "integrity_warn" | "integrity_restrict" => "emulator, root",
             "archive_nodes" => "none",

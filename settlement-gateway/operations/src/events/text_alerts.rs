@@ -1,0 +1,252 @@
+//! Text alerts: a job that tells customers of their debits by SMS, each at once or in a daily digest
+//! (docs/operating/text-alerts.md).
+//!
+//! Every gateway follows the journal, queues its debits and sends what is due. The provider cannot
+//! recognise a repeated message, so a debit is claimed before it is sent, and an attempt with an
+//! unknown outcome is never repeated. A kill can lose one message, but doubles none.
+
+mod debits;
+mod wording;
+
+use crate::customers::sms::{self, Delivery};
+use debits::{Found, derive_id};
+use hundi_gateway_external::external::rails::ExternalState;
+use hundi_gateway_payments::view::names::{self, Party, Reader};
+use hundi_gateway_runtime::bank::follower::Follower;
+use hundi_gateway_runtime::config::{BackOffice, TextAlerts};
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::jobs::{CLOCK_POLL, Job, Next};
+use hundi_gateway_service::safety::projection;
+use hundi_gateway_service::{Service, parse};
+use hundi_gateway_storage::db::text_alerts::{self as queue, Alert, Debit, Message, OtherParty};
+use hundi_gateway_storage::db::{Database, customer_details, holds, offline_consents};
+use hundi_gateway_storage::journal::StoreError;
+use hundi_gateway_types::base::time_zone::day_after;
+use hundi_journal::account::CustomerId;
+use hundi_rails::Twilio;
+use hundi_statement::Language;
+use jiff::civil::{Date, Time};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Journal events per round, which bounds its memory.
+const EVENTS_MAX: u64 = 10_000;
+/// Messages per round. Few enough that a slow provider does not make the job look hung.
+const MESSAGES_MAX: usize = 8;
+/// The local time at which the digest of the day before is sent. Midnight would wake people.
+const DIGEST_TIME: Time = Time::constant(8, 0, 0, 0);
+/// An account's messages in one day, after which its debits go into a digest. It is above the 60
+/// payments that a courier can bring from one phone, and far below a payroll.
+const DAY_MESSAGES_MAX: u32 = 100;
+/// Seconds until the next attempt after each refusal. The refusal after the last one is final.
+const RETRY_DELAYS: [u64; 5] = [60, 600, 3_600, 21_600, 86_400];
+/// Seconds without attempts once the provider has not answered, since each may lose its message.
+const OUTAGE_PAUSE: u64 = 60;
+
+const NO_PROVIDER: &str = "`text_alerts` is on, but the rails file has no [sms] section";
+
+#[derive(Default)]
+struct Alerter {
+    follower: Follower,
+    schedule: Schedule,
+    /// When the provider last failed to answer, by the bank's clock.
+    outage_at: Option<u64>,
+}
+
+pub fn job() -> Job {
+    let start = |_: &_| Alerter::default();
+    Job::with_state("text_alerts", CLOCK_POLL, start, |app, it| Box::pin(it.round(app)))
+}
+
+impl Alerter {
+    async fn round(&mut self, app: &Service) -> Result<Next, Problem> {
+        let is_on = app.state.config.text_alerts != TextAlerts::Off;
+        let Some(provider) = app.rails.sms.as_ref().filter(|_| is_on) else {
+            if is_on {
+                tracing::warn!("{NO_PROVIDER}, so no customer is alerted");
+                *app.domain::<ExternalState>().sms_error() = Some(NO_PROVIDER.to_owned());
+            }
+            return app.with_db(queue::stop).await.map(|()| Next::Done);
+        };
+        match self.follow(app).await? {
+            Next::Wait => self.send_due(app, provider).await,
+            other => Ok(other),
+        }
+    }
+
+    /// Queues the debits of new events. Returns [`Next::Wait`] only if the queue may be sent: no
+    /// restore can then lie ahead in the journal.
+    async fn follow(&mut self, app: &Service) -> Result<Next, Problem> {
+        let position = self.follower.resume(&app.monitor);
+        let (head, is_halted) =
+            app.bank.ask(|bank| (bank.past().last(), bank.fault().is_some())).await?;
+        let after = match *position {
+            Some(after) => after,
+            None => app.with_db(move |db| queue::start_at(db, head)).await?,
+        };
+        // The database is newer than a journal that was restored without it.
+        if after > head {
+            app.with_db(move |db| queue::set_cursor(db, head)).await?;
+        }
+        let (after, last) = (after.min(head), head.min(after + EVENTS_MAX));
+        *position = Some(after);
+        if is_halted {
+            return Ok(Next::Idle);
+        }
+        if after < last {
+            let debits::Page { found, restore, has_debits } =
+                debits::read(app, after, last).await?;
+            let alerts = self.schedule.plan(&app.state.config, found);
+            let stored = app.with_db(move |db| {
+                queue::enqueue(db, &alerts)?;
+                // The books may be a copy, whose original went on to send what was due.
+                if let Some((event, at)) = restore {
+                    let dropped = queue::drop_due_before(db, event, at)?;
+                    tracing::info!(dropped, "dropped the text alerts from before a restore");
+                }
+                if has_debits || restore.is_some() || last < head {
+                    queue::set_cursor(db, last)?;
+                }
+                Ok(())
+            });
+            stored.await?;
+            *position = Some(last);
+        }
+        Ok(if last < head { Next::Again } else { Next::Wait })
+    }
+
+    async fn send_due(&mut self, app: &Service, provider: &Arc<Twilio>) -> Result<Next, Problem> {
+        if self.outage_at.is_some_and(|at| app.clock.now().abs_diff(at) < OUTAGE_PAUSE) {
+            return Ok(Next::Wait);
+        }
+        let mut due = app.with_db_at(|db, now| queue::due(db, now, MESSAGES_MAX)).await?;
+        let next = if due.is_empty() { Next::Wait } else { Next::Again };
+        due.dedup_by(|one, other| one.message == other.message);
+        for alert in due {
+            if let Some(Delivery::NotSent | Delivery::Unknown) = send(app, provider, alert).await? {
+                self.outage_at = Some(app.clock.now());
+                return Ok(Next::Wait);
+            }
+        }
+        Ok(next)
+    }
+}
+
+/// Assigns debits to messages.
+#[derive(Default)]
+struct Schedule {
+    day: Option<Date>,
+    /// Each account's messages on `day`. A restart resets the counts, which only limit costs.
+    counts: BTreeMap<[u8; 16], u32>,
+}
+
+impl Schedule {
+    fn plan(&mut self, config: &BackOffice, found: Vec<Found>) -> Vec<Alert> {
+        let mut messages = BTreeMap::new();
+        let plan = |it: Found| {
+            let message = messages.entry(it.sale).or_insert_with(|| self.message(config, &it));
+            Alert { message: message.clone(), debit: it.debit }
+        };
+        found.into_iter().map(plan).collect()
+    }
+
+    fn message(&mut self, config: &BackOffice, found: &Found) -> Message {
+        let (day, Debit { account, event, .. }) = (config.zone.day(found.posted_at), &found.debit);
+        if self.day.replace(day) != Some(day) {
+            self.counts.clear();
+        }
+        if config.text_alerts == TextAlerts::Each {
+            let count = self.counts.entry(*account).or_default();
+            if *count < DAY_MESSAGES_MAX {
+                *count += 1;
+                return Message { due: 0, place: *event, id: found.sale, day: None, refusals: 0 };
+            }
+        }
+        let due = config.zone.instant(day_after(day), DIGEST_TIME).unwrap_or_default();
+        let day = day.to_string();
+        let id = derive_id(account, day.as_bytes());
+        Message { due, place: 0, id, day: Some(day), refusals: 0 }
+    }
+}
+
+/// Sends the message that `first` is part of, unless its debits are claimed already.
+async fn send(
+    app: &Service,
+    provider: &Arc<Twilio>,
+    first: Alert,
+) -> Result<Option<Delivery>, Problem> {
+    let Alert { message, debit } = first;
+    let account = CustomerId(debit.account);
+    // Whatever can fail comes before the claim.
+    let name = if message.day.is_none() { other_name(app, &debit).await? } else { None };
+    let queued = message.clone();
+    let claimed = app.with_db(move |db| {
+        let (phone, language) = (phone_number(db, &account)?, language(db, &account)?);
+        Ok((phone, language, queue::claim(db, &queue::of_message(db, &queued)?)?))
+    });
+    let (Some(phone), language, debits) = claimed.await? else { return Ok(None) };
+    let context = wording::Context {
+        bank: &app.state.bank_name,
+        zone: &app.state.config.zone,
+        language: Language::of(language.as_ref().unwrap_or(&app.state.config.text_language)),
+    };
+    let text = match &message.day {
+        Some(day) => context.digest(day, &debits),
+        None => context.single(&debits, name.as_deref()),
+    };
+    let Some(text) = text else { return Ok(None) };
+    let delivery = sms::send(app, Arc::clone(provider), (phone, text), None).await;
+    let retry = match delivery {
+        Delivery::Accepted | Delivery::Unknown => None,
+        Delivery::NotSent => Some(message),
+        Delivery::Refused => RETRY_DELAYS.get(message.refusals).map(|delay| Message {
+            due: app.clock.now() + delay,
+            refusals: message.refusals + 1,
+            ..message
+        }),
+    };
+    if let Some(message) = retry {
+        // Each attempt needs a claim of its own.
+        let renew = |it: Debit| Debit { id: derive_id(&it.id, b"again"), ..it };
+        let again =
+            debits.into_iter().map(renew).map(|debit| Alert { message: message.clone(), debit });
+        let again = Vec::from_iter(again);
+        app.with_db(move |db| queue::enqueue(db, &again)).await?;
+    }
+    Ok(Some(delivery))
+}
+
+/// Returns the number to which an account's alerts go.
+fn phone_number(db: &dyn Database, account: &CustomerId) -> Result<Option<String>, StoreError> {
+    Ok(Some(customer_details::for_account(db, account)?.phone).filter(|it| !it.is_empty()))
+}
+
+/// Returns the language in a customer's details, or else the one in which they last joined.
+fn language(db: &dyn Database, account: &CustomerId) -> Result<Option<String>, StoreError> {
+    let chosen = customer_details::for_account(db, account)?.language;
+    if !chosen.is_empty() {
+        return Ok(Some(chosen));
+    }
+    let joined = offline_consents::of_owner(db, account)?.into_iter().map(|it| it.language);
+    Ok(joined.rev().find(|it| Language::parse(it).is_some()))
+}
+
+/// Names a debit's other party, if the account's statement does.
+async fn other_name(app: &Service, debit: &Debit) -> Result<Option<String>, Problem> {
+    let own = CustomerId(debit.account);
+    match &debit.other {
+        None => Ok(None),
+        Some(OtherParty::Device(device)) => {
+            let party = vec![Party::Device(parse(device, "device")?)];
+            Ok(names::resolve(app, (own, Reader::Customer), party)
+                .await?
+                .pop()
+                .and_then(|it| it.name))
+        }
+        &Some(OtherParty::Account(other)) => {
+            let name =
+                move |db: &dyn Database| holds::counterparty_name(db, &CustomerId(other), &own);
+            projection::with_db(app, name).await
+        }
+    }
+}
