@@ -84,6 +84,7 @@ mod softhsm;
 mod spare_banks;
 mod statements;
 mod stuck;
+mod text_alerts;
 mod verdicts;
 mod villages;
 mod vouchers;

@@ -152,7 +152,8 @@ fn each_debit_is_texted_but_no_reserve_credit_or_own_transfer() {
         let (_, unlisted) = open(bank, "Binu", 3, 1_000, 100);
         let (_, second) = open(bank, "Asha", 4, 1_000, 100);
         bank.ok(&format!("/v1/accounts/{hers}/merge"), &json!({ "other": second }));
-        let limit = json!({ "account": hers, "author": asha.author.to_string(), "limit_minor": 60_000 });
+        let limit =
+            json!({ "account": hers, "author": asha.author.to_string(), "limit_minor": 60_000 });
         bank.ok("/v1/limits", &limit);
         transfer(bank, &hers, &second, 100);
         withdraw(bank, &unlisted, 200);
@@ -165,7 +166,8 @@ fn each_debit_is_texted_but_no_reserve_credit_or_own_transfer() {
         let texts = site.read_until("(cash)");
         let what = |it: &String| format!("{} {}", amount(it), it.split(['(', ')']).nth(1).unwrap());
         // Neither device shows its owner's name.
-        let expected = ["10.50 offline payment", "20.00 payment: Ravi", "0.50 refund", "30.00 cash"];
+        let expected =
+            ["10.50 offline payment", "20.00 payment: Ravi", "0.50 refund", "30.00 cash"];
         assert_eq!(Vec::from_iter(texts.iter().map(what)), expected);
         let numbers = Vec::from_iter(site.sms.messages().into_iter().map(|(to, _)| to));
         assert_eq!(numbers, [1, 1, 2, 1].map(|it| format!("+91987654320{it}")));
@@ -421,7 +423,8 @@ fn rebuild_of_an_older_copy_repeats_nothing() {
     assert_eq!(process.terminate().unwrap(), Some(0));
 
     copy(&site.path("copy"), &dir);
-    let rebuilt = command(&dir, &["rebuild", "--operations", operations.to_str().unwrap()]).output();
+    let rebuilt =
+        command(&dir, &["rebuild", "--operations", operations.to_str().unwrap()]).output();
     assert_eq!(rebuilt.as_ref().unwrap().status.code(), Some(0), "{rebuilt:?}");
     let (_process, bank) = site.start("each");
     assert_eq!(bank.submit(&sale)[0]["verdict"], "accepted");

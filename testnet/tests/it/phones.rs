@@ -6,6 +6,7 @@ mod advance;
 mod alerts;
 mod aliases;
 mod app;
+mod consent;
 mod engines;
 mod external;
 mod family;

@@ -16,7 +16,7 @@ use hundi_gateway_operations::customers::recovery_codes;
 use hundi_gateway_payments::mandates::offline;
 use hundi_gateway_payments::offline::grants;
 use hundi_gateway_service::error::Problem;
-use hundi_gateway_service::input::{Body, QueryResult};
+use hundi_gateway_service::input::{Body, QueryResult, query_params};
 use hundi_gateway_service::parse;
 use hundi_gateway_storage::db::{Device, Guest, InvitationId, created, offline_consents};
 use hundi_gateway_storage::journal::AccountRow;
@@ -44,7 +44,7 @@ pub(super) async fn join(
     query: QueryResult<JoinQuery>,
     Body(body): Body<Join>,
 ) -> Result<Json<Joined>, Problem> {
-    let (app, JoinQuery { consent }) = (&public.app, query?.0);
+    let (app, JoinQuery { consent }) = (&public.app, query_params(query)?);
     if !consent.as_deref().is_none_or(is_language_tag) {
         return Err(Problem::input("`consent` must be a language tag, such as en or hi"));
     }
