@@ -5,7 +5,9 @@
 use crate::client::Api;
 use crate::command_line::{self, command, connect, copy, json, spawn};
 use crate::events::text;
-use crate::gateway::{DAY, Setup, advance, audited, device, init, open, replica, until};
+use crate::gateway::{
+    DAY, Setup, advance, audited, balance, device, init, open, replica, set_midday_zone, until,
+};
 use data_encoding::BASE32_NOPAD;
 use hundi_gateway_runtime::config::rails::Rails;
 use hundi_gateway_runtime::config::{BackOffice, TextAlerts};
@@ -20,10 +22,11 @@ use hundi_rails::simulator::{Behaviour, Provider, Simulator};
 use serde_json::{Value, json};
 use std::cell::Cell;
 use std::collections::BTreeSet;
-use std::fs;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+use std::{fs, thread};
 use tempfile::TempDir;
 
 /// A simulated provider, and a place for the bank that uses it.
@@ -62,7 +65,7 @@ impl Site {
         let names = ["init", "--network", "test", "--bank", "1", "--name", "Sahakari"];
         json(&self.path("bank"), &[&names, flags].concat());
         configure_rails(&self.path("bank"), &self.rails()).unwrap();
-        crate::gateway::set_midday_zone(&self.path("bank"));
+        set_midday_zone(&self.path("bank"));
     }
 
     fn start(&self, mode: &str) -> (Process, Api) {
@@ -154,7 +157,7 @@ fn each_debit_is_texted_but_no_reserve_credit_or_own_transfer() {
         bank.ok(&format!("/v1/accounts/{hers}/merge"), &json!({ "other": second }));
         let limit =
             json!({ "account": hers, "author": asha.author.to_string(), "limit_minor": 60_000 });
-        bank.ok("/v1/limits", &limit);
+        bank.ok("/v1/grants", &limit);
         transfer(bank, &hers, &second, 100);
         withdraw(bank, &unlisted, 200);
 
@@ -205,14 +208,13 @@ fn late_sale_paid_in_instalments_is_texted_once() {
         let ((mut asha, hers), (ravi, his)) = (member(bank, "Asha", 1), member(bank, "Ravi", 2));
         let sale = asha.pay(&ravi, 900);
         advance(bank, 30 * DAY);
-        until(bank, &format!("/v1/accounts/{hers}"), |it| it["balance_minor"] == 1_000_000);
         withdraw(bank, &hers, 999_700);
         bank.submit(&[sale.item]);
         assert_eq!(site.amounts_so_far(bank, &his), ["9997.00", "9.00"]);
         for _ in 0..2 {
             bank.ok(&format!("/v1/accounts/{hers}/fund"), &json!({ "amount_minor": 300 }));
         }
-        assert_eq!(crate::gateway::balance(bank, &hers), 0);
+        assert_eq!(balance(bank, &hers), 0);
         assert_eq!(site.amounts_so_far(bank, &his), [""; 0]);
     });
 }
@@ -348,6 +350,7 @@ fn turning_alerts_on_texts_no_earlier_debit() {
         let (process, bank) = site.start("each");
         wait_for("the job's first round", || {
             withdraw(&bank, &hers, 1);
+            thread::sleep(Duration::from_millis(500));
             (site.sms.messages().len() > site.read.get()).then_some(())
         });
         assert!(site.amounts_so_far(&bank, &hers).iter().all(|it| it == "0.01"));
@@ -369,7 +372,7 @@ fn kills_while_sending_double_no_message() {
     for round in 0..KILLS {
         (0..20).for_each(|it| withdraw(&bank, &hers, 100 + (20 * round + it) as u64));
         while site.sms.messages().len() <= 20 * round {
-            std::thread::sleep(std::time::Duration::from_millis(1));
+            thread::sleep(Duration::from_millis(1));
         }
         drop(process);
         (process, bank) = site.start("each");
@@ -381,10 +384,11 @@ fn kills_while_sending_double_no_message() {
 
 #[test]
 fn restore_from_the_mirror_repeats_nothing_and_alerts_go_on() {
-    let (site, dir) = (Site::new(), |site: &Site| site.path("bank"));
+    let site = Site::new();
+    let dir = site.path("bank");
     fs::create_dir(site.path("disk")).unwrap();
     site.create(&["--mirror", site.path("disk/mirror").to_str().unwrap()]);
-    copy(&dir(&site), &site.path("kept"));
+    copy(&dir, &site.path("kept"));
     let (process, bank) = site.start("each");
     let ((mut asha, hers), (ravi, _)) = (member(&bank, "Asha", 1), member(&bank, "Ravi", 2));
     let ([first, second], carried) = (asha.pay_in_parts(&ravi, [200, 100]), asha.pay(&ravi, 50));
@@ -392,8 +396,8 @@ fn restore_from_the_mirror_repeats_nothing_and_alerts_go_on() {
     assert_eq!(site.amounts_so_far(&bank, &hers), ["3.00"]);
     drop(process);
 
-    copy(&site.path("kept"), &dir(&site));
-    assert_eq!(json(&dir(&site), &["restore"])["complete"], true);
+    copy(&site.path("kept"), &dir);
+    assert_eq!(json(&dir, &["restore"])["complete"], true);
     let (_process, bank) = site.start("each");
     bank.submit(&[first.item, second.item, carried.item]);
     assert_eq!(site.amounts_so_far(&bank, &hers), ["0.50"]);

@@ -68,8 +68,10 @@ impl Alerter {
             }
             return app.with_db(queue::stop).await.map(|()| Next::Done);
         };
+        // Read the time first, so that a digest which is due has all of its day's debits.
+        let now = app.clock.now();
         match self.follow(app).await? {
-            Next::Wait => self.send_due(app, provider).await,
+            Next::Wait => self.send_due(app, provider, now).await,
             other => Ok(other),
         }
     }
@@ -115,11 +117,16 @@ impl Alerter {
         Ok(if last < head { Next::Again } else { Next::Wait })
     }
 
-    async fn send_due(&mut self, app: &Service, provider: &Arc<Twilio>) -> Result<Next, Problem> {
-        if self.outage_at.is_some_and(|at| app.clock.now().abs_diff(at) < OUTAGE_PAUSE) {
+    async fn send_due(
+        &mut self,
+        app: &Service,
+        provider: &Arc<Twilio>,
+        now: u64,
+    ) -> Result<Next, Problem> {
+        if self.outage_at.is_some_and(|at| now.abs_diff(at) < OUTAGE_PAUSE) {
             return Ok(Next::Wait);
         }
-        let mut due = app.with_db_at(|db, now| queue::due(db, now, MESSAGES_MAX)).await?;
+        let mut due = app.with_db(move |db| queue::due(db, now, MESSAGES_MAX)).await?;
         let next = if due.is_empty() { Next::Wait } else { Next::Again };
         due.dedup_by(|one, other| one.message == other.message);
         for alert in due {

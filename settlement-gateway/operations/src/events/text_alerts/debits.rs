@@ -156,7 +156,8 @@ async fn join_sales(
     });
     let all = read.await?;
     let sources = all.iter().filter_map(|(entry, _)| Some(Source::Entry(entry.clone()?.into())));
-    let mut sales = Entries::load(app, &Vec::from_iter(sources)).await?.sales;
+    let sources = Vec::from_iter(sources);
+    let mut sales = Entries::load(app, &sources).await?.sales;
     app.with_journal(move |journal| {
         let join = |(entry, found): (Option<EntryState>, Found)| {
             let Some(entry) = entry else { return Some(found) };
