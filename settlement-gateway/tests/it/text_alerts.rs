@@ -155,8 +155,9 @@ fn each_debit_is_texted_but_no_reserve_credit_or_own_transfer() {
         let (_, unlisted) = open(bank, "Binu", 3, 1_000, 100);
         let (_, second) = open(bank, "Asha", 4, 1_000, 100);
         bank.ok(&format!("/v1/accounts/{hers}/merge"), &json!({ "other": second }));
+        let (author, key) = (asha.author.to_string(), asha.sealing.public().to_string());
         let limit =
-            json!({ "account": hers, "author": asha.author.to_string(), "limit_minor": 60_000 });
+            json!({ "account": hers, "author": author, "sealing_key": key, "limit_minor": 600 });
         bank.ok("/v1/grants", &limit);
         transfer(bank, &hers, &second, 100);
         withdraw(bank, &unlisted, 200);
