@@ -106,6 +106,11 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "{{ $labels.instance }}: guarantee exposure in {{ $labels.currency }} exceeds the pool"}
+      - alert: HundiVillageNeedsCourier
+        expr: hundi_gateway_villages{status="urgent"} > 0
+        for: 30m
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $labels.instance }}: a village's limits, cover or claims run out unless a courier goes now"}
       - alert: HundiUnsafe
         expr: hundi_gateway_doctor_findings > 0
         for: 10m

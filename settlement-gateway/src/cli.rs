@@ -79,7 +79,7 @@ pub(crate) struct Args {
 /// Headings of the command list in `--help`.
 pub(crate) const GROUPS: &Groups = &[
     ("Setup", &["setup", "init", "run", "sandbox", "advance-clock", "root", "key"]),
-    ("Customers", &["account", "invite", "invitations", "confirm", "village", "import"]),
+    ("Customers", &["account", "invite", "invitations", "confirm", "village", "villages", "import"]),
     (
         "Money",
         &[
@@ -202,6 +202,8 @@ enum Command {
     /// make, and for how many days, without reaching the bank, and can assign a box: a nearby
     /// computer that stores and forwards their payments.
     Village(villages::VillageArgs),
+    /// List villages and boxes, starting with the one that most needs a courier.
+    Villages,
     /// Create an invitation to enrol a customer's phone.
     #[command(after_help = r#"Examples:
   hundi-gateway invite "Asha Patil" --limit 1000 --paper asha.html
@@ -444,6 +446,7 @@ fn with_client(home: &Home, client: &Client, command: Command) -> Result<Report,
         Command::Webhook(command) => programs::webhook(client, command),
         Command::Operate(args) => accounts::operate(client, &args),
         Command::Village(args) => villages::execute(client, &args),
+        Command::Villages => villages::list(client),
         Command::Limit(args) => limits::execute(client, &args),
         Command::Risk(command) => risk::execute(client, command),
         Command::Voucher(command) => vouchers::execute(client, command),

@@ -16,6 +16,7 @@ pub(crate) mod write_probe;
 use hundi_gateway_commerce::orders;
 use hundi_gateway_external::{external, interbank};
 use hundi_gateway_operations::{events, reports, system};
+use hundi_gateway_payments::offline::villages;
 use hundi_gateway_payments::payments::sweeps;
 use hundi_gateway_payments::risk;
 use hundi_gateway_service::jobs::Job;
@@ -40,6 +41,7 @@ pub(crate) fn all(app: &Service, tick: Duration) -> Vec<Job> {
         system::expiring_keys::job(),
         key_rotation::job(),
         offline_policies::job(),
+        villages::job(),
         system::restores::job(),
         expiry::job(),
         sweeps::job(),

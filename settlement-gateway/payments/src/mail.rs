@@ -3,6 +3,7 @@
 use crate::accounts::agents::Agents;
 use crate::accounts::debts;
 use crate::dto::payments::Payment;
+use crate::offline::villages::note_contact;
 use crate::offline::{advances, covers, lost_devices, supervised};
 use crate::payments::list::{self, PaymentFilter};
 use crate::payments::problem_reports;
@@ -82,6 +83,7 @@ fn log_failure(problem: &Problem) {
 async fn answer(app: &Service, page: Envelope) -> Result<Option<Vec<u8>>, Problem> {
     let (header, network) = (page.header, app.network);
     let Some(sender) = identify(app, header.device).await? else { return Ok(None) };
+    note_contact(app, header.device.key);
     let open = with_keys(app, move |keys| Ok(keys.open_dispatch(&network, &sender.address, &page)));
     // A device that seals to a lost key still gets its news.
     let dispatch = open.await?.unwrap_or_default();

@@ -1,14 +1,16 @@
 //! The `village` command, for customers who are rarely online. It assigns their village and its box
 //! (a nearby computer that stores and forwards payments), and lets their phones pay offline more
-//! often and for longer.
+//! often and for longer. The `villages` command shows where the courier must go.
 
 use super::account_arg;
+use super::covers::money;
 use super::why::AuditReason;
 use clap::Args;
+use hundi_gateway_types::base::format::show_moment;
 use hundi_gateway_types::dto::accounts::Account;
-use hundi_gateway_types::dto::villages::{SetVillage, Village};
+use hundi_gateway_types::dto::villages::{SetVillage, Village, VillageStatus, VillageSummary, Villages};
 use hundi_journal::renewal::{Courier, OfflineAllowance};
-use hundi_node::client::Client;
+use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::village::VillageName;
 use serde::Deserialize;
@@ -106,4 +108,35 @@ pub(super) fn execute(client: &Client, args: &VillageArgs) -> Result<Report, Fai
                   is online, and otherwise when a courier has brought it.\n";
     }
     Ok(Report::new(shown, json!({ "accounts": all })))
+}
+
+pub(super) fn list(client: &Client) -> Result<Report, Failure> {
+    let all: Response<Villages> = client.get_all("/v1/villages?order=urgency", "villages")?;
+    let mut shown = String::from_iter(all.villages.iter().map(format_village));
+    if all.villages.is_empty() {
+        shown += "there is no village: start one with `village ACCOUNT --name NAME`\n";
+    }
+    Ok(Report::answered(shown, &all))
+}
+
+fn format_village(village: &VillageSummary) -> String {
+    let status = match village.status {
+        VillageStatus::Urgent => "SEND A COURIER NOW",
+        VillageStatus::Due => "a courier is due",
+        VillageStatus::Ok => "no courier is due",
+    };
+    let mut lines = vec![
+        ("last contact", village.last_contact.map_or("never".to_owned(), show_moment)),
+        ("phones", village.phones.to_string()),
+    ];
+    lines.extend(village.reserved.iter().map(|(code, minor)| ("reserved", money(*minor, code))));
+    let deadlines = [
+        ("limits until", village.limits_until),
+        ("cover until", village.cover_until),
+        ("claims until", village.claims_until),
+    ];
+    lines.extend(deadlines.into_iter().filter_map(|(what, at)| Some((what, show_moment(at?)))));
+    lines.extend(village.boxes.iter().filter(|_| !village.is_box).map(|it| ("box", it.clone())));
+    let lines = String::from_iter(lines.iter().map(|(what, it)| format!("  {what:<14}{it}\n")));
+    format!("{}{}: {status}\n{lines}", if village.is_box { "box " } else { "" }, village.name)
 }

@@ -231,7 +231,7 @@ pub fn render(bank: &Bank, customer: &CustomerId, row: &AccountRow) -> Account {
 }
 
 /// Returns the funds reserved for a device's offline spending allowances (grants), in minor units.
-fn reserved(bank: &Bank, author: &AuthorId, currency: Currency) -> u64 {
+pub(crate) fn reserved(bank: &Bank, author: &AuthorId, currency: Currency) -> u64 {
     let grants = bank.authors().get(&author.key).map(|held| held.grants.keys());
     let reserves = grants
         .into_iter()

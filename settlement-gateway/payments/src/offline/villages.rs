@@ -2,7 +2,12 @@
 //! stay offline longer than other accounts. A computer in the village (box) collects payments from
 //! nearby phones, and a courier carries them to the bank.
 
+mod contacts;
 mod overview;
+mod phone;
+
+pub use contacts::note_contact;
+pub use overview::job;
 
 use crate::accounts::manage::{find, find_open};
 use hundi_gateway_service::command::{self, Call, Command, change, read};
@@ -20,7 +25,7 @@ use std::ops::RangeInclusive;
 pub fn commands() -> Vec<Command> {
     let path = "/v1/accounts/{id}/village";
     vec![
-        command::find("/v1/villages", "List villages with their last contact", overview::list)
+        command::find_page("/v1/villages", "List villages and boxes with their deadlines", overview::list)
             .scopes(&[Read]),
         read("/v1/villages/{name}", "Get a village and its phones", overview::show).scopes(&[Read]),
         read(path, "Get an account's village, box and offline allowance", show).scopes(&[Read]),

@@ -9,6 +9,7 @@ use super::host::HostStats;
 use super::write_probe::STORES;
 use hundi_gateway_types::base::format;
 use hundi_gateway_types::dto::status::{JobStatus, Mesh};
+use hundi_gateway_types::dto::villages::{VillageStatus, VillageSummary};
 use prometheus_client::encoding::text;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -106,6 +107,12 @@ const LIMITS: MetricSpec =
     MetricSpec("mesh_limits_reached", "Times that each mesh limit was reached");
 const PEERS: MetricSpec =
     MetricSpec("mesh_peers", "Peers that need attention: `unnamed_archive` or `unknown_box`");
+const VILLAGES: MetricSpec =
+    MetricSpec("villages", "Villages and boxes by their need of a courier: `urgent`, `due` or `ok`");
+const VILLAGE_DEADLINE: MetricSpec = MetricSpec(
+    "village_deadline_seconds",
+    "Unix time at which the first village's `limits`, `cover` or `claims` run out, or 0",
+);
 
 type OneLabel<V> = [(&'static str, V); 1];
 type TwoLabels<V> = [(&'static str, V); 2];
@@ -151,6 +158,8 @@ pub struct Metrics {
     alerts: Gauge,
     limits: Family<OneLabel<String>, Counter>,
     peers: Family<OneLabel<&'static str>, Gauge>,
+    villages: Family<OneLabel<&'static str>, Gauge>,
+    village_deadline: Family<OneLabel<&'static str>, Gauge>,
 }
 
 impl fmt::Debug for Metrics {
@@ -242,6 +251,8 @@ impl Metrics {
             alerts: register(&mut registry, &ALERTS, Gauge::default()),
             limits: register(&mut registry, &LIMITS, Family::default()),
             peers: register(&mut registry, &PEERS, Family::default()),
+            villages: register(&mut registry, &VILLAGES, Family::default()),
+            village_deadline: register(&mut registry, &VILLAGE_DEADLINE, Family::default()),
             registry,
         };
         // Create the counters of forged submissions at zero. Prometheus's `increase()` needs an
@@ -339,6 +350,21 @@ impl Metrics {
         ] {
             self.peers.get_or_create(&[("kind", kind)]).set(clamped(count));
         }
+    }
+
+    pub fn set_villages(&self, all: &[VillageSummary]) {
+        use VillageStatus::{Due, Ok, Urgent};
+        for (label, status) in [("urgent", Urgent), ("due", Due), ("ok", Ok)] {
+            let count = all.iter().filter(|it| it.status == status).count();
+            self.villages.get_or_create(&[("status", label)]).set(clamped(count));
+        }
+        let set_first = |kind, until: fn(&VillageSummary) -> Option<u64>| {
+            let first = all.iter().filter_map(until).min().unwrap_or(0);
+            self.village_deadline.get_or_create(&[("kind", kind)]).set(clamped(first));
+        };
+        set_first("limits", |it| it.limits_until);
+        set_first("cover", |it| it.cover_until);
+        set_first("claims", |it| it.claims_until);
     }
 
     /// Updates the gauges from `readings` and encodes all metrics in Prometheus text format.
@@ -453,6 +479,7 @@ mod tests {
         let limits_reached = [("links".to_owned(), 1)].into();
         let mesh = Mesh { limits_reached, ..Mesh::default() };
         metrics.set_mesh(&mesh);
+        metrics.set_villages(&[]);
         let text = metrics.render(&readings).unwrap();
         assert!(text.ends_with("# EOF\n"), "{text}");
         let described = text.split("# HELP ").skip(1).map(|of| {
@@ -477,6 +504,6 @@ mod tests {
         let documented = text.lines().filter(|line| line.starts_with(&format!("| `{PREFIX}_")));
         let rows = rows();
         assert_eq!(documented.collect::<Vec<_>>(), rows, "\n{}", rows.join("\n"));
-        assert_eq!(rows.len(), 38);
+        assert_eq!(rows.len(), 40);
     }
 }

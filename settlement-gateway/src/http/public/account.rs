@@ -21,6 +21,7 @@ use hundi_gateway_payments::accounts::debts;
 use hundi_gateway_payments::accounts::trial_balance::available_balance;
 use hundi_gateway_payments::dto::debts::DebtTotals;
 use hundi_gateway_payments::dto::payments::Payments;
+use hundi_gateway_payments::offline::villages::note_contact;
 use hundi_gateway_payments::offline::{
     covers, integrity, limits, lost_devices, recalls, supervised,
 };
@@ -133,6 +134,7 @@ async fn identify_signer(
     }
     let (customer, is_frozen) =
         stored.ok_or_else(|| unknown("this phone is not registered with the bank"))?;
+    note_contact(&public.app, author.key);
     Ok((author, customer, is_frozen))
 }
 

@@ -9,14 +9,17 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
 use hundi_journal::account::CustomerId;
 use hundi_journal::renewal::{Courier, OfflineAllowance};
+use hundi_ledger::id::PublicKey;
 use hundi_node_runtime::village::VillageName;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 const VILLAGES: Collection<Village> = Collection::of("village");
 /// The name of each account's village. The id is the canonical name, a zero byte and the account, so
 /// that a village's accounts are adjacent, and villages sort by name.
 const RESIDENTS: Collection<String> = Collection::of("village resident");
+/// When each villager's device last reached the bank, in Unix seconds, by its key.
+const CONTACTS: Collection<u64> = Collection::of_work("village contact");
 
 /// Returns an account's default settings: no local relay to the bank, and the default cap on
 /// unsettled offline payments and days for which an offline spending limit is valid.
@@ -111,35 +114,68 @@ pub fn set_name(
     db.change(&statements).map(drop)
 }
 
-/// Returns the name of the next village after `after` in sort order, or of the first village if
-/// `after` is `None`.
-pub fn next(
-    db: &dyn Database,
-    after: Option<&VillageName>,
-) -> Result<Option<VillageName>, StoreError> {
-    let from = after.map_or_else(Vec::new, |village| bound(village, 1));
-    // The byte 0xff never occurs in UTF-8, so it is an upper bound for all village names.
-    Ok(RESIDENTS.between(db, &from, &[0xff], 1)?.pop().and_then(|(_, name)| name.parse().ok()))
+/// Where a courier goes: a village, or a box with those of its accounts that are in no village.
+#[derive(Debug, Default)]
+pub struct Place {
+    /// The village's canonical name, or the box's name.
+    pub key: String,
+    pub name: String,
+    pub is_box: bool,
+    pub accounts: Vec<CustomerId>,
+    pub boxes: BTreeSet<String>,
+    /// The fewest days between trips that any of its accounts expects.
+    pub courier_days: Option<u8>,
 }
 
-/// Returns a village's name as stored and its accounts, or `None` if it has none.
-pub fn residents(
-    db: &dyn Database,
-    village: &VillageName,
-) -> Result<Option<(String, Vec<CustomerId>)>, StoreError> {
-    let (mut from, mut found) = (bound(village, 0), None);
-    loop {
-        let page = RESIDENTS.between(db, &from, &bound(village, 1), DB_PAGE_ROWS)?;
-        let is_last = page.len() < DB_PAGE_ROWS;
-        for (id, name) in page {
-            let (_, accounts) = found.get_or_insert((name, Vec::new()));
-            accounts.extend(id.last_chunk().copied().map(CustomerId));
-            from = [id, vec![0]].concat();
-        }
-        if is_last {
-            return Ok(found);
+/// Returns all places, by key. No account is in two.
+pub fn places(db: &dyn Database) -> Result<Vec<Place>, StoreError> {
+    let account_of = |id: &[u8]| id.last_chunk().copied().map(CustomerId);
+    let rows = VILLAGES.rest(db, &[])?.into_iter();
+    let mut settings =
+        BTreeMap::from_iter(rows.filter_map(|(id, it)| Some((account_of(&id)?, it.with_courier()))));
+    let mut places = BTreeMap::<String, Place>::new();
+    let mut add = |key: String, (name, is_box), account, terms: Village| {
+        let new = |key: &String| Place { key: key.clone(), name, is_box, ..Place::default() };
+        let place = places.entry(key).or_insert_with_key(new);
+        let days = terms.courier().map(|it| it.every_days);
+        place.courier_days = place.courier_days.into_iter().chain(days).min();
+        place.accounts.push(account);
+        place.boxes.extend(terms.near);
+    };
+    for (id, name) in RESIDENTS.rest(db, &[])? {
+        if let (Some(account), Ok(village)) = (account_of(&id), name.parse::<VillageName>()) {
+            let terms = settings.remove(&account).unwrap_or_else(default_settings);
+            add(village.canonical(), (name, false), account, terms);
         }
     }
+    for (account, terms) in settings {
+        if let Some(name) = terms.near.clone() {
+            add(name.clone(), (name, true), account, terms);
+        }
+    }
+    Ok(places.into_values().collect())
+}
+
+/// Returns when each villager's device last reached the bank, as far as that is stored.
+pub fn contacts(db: &dyn Database) -> Result<BTreeMap<PublicKey, u64>, StoreError> {
+    let rows = CONTACTS.rest(db, &[])?.into_iter();
+    rows.map(|(id, at)| Ok((PublicKey(CONTACTS.sized_id(id)?), at))).collect()
+}
+
+/// Stores the times at which these accounts' devices last reached the bank.
+pub fn set_contacts(
+    db: &dyn Database,
+    contacts: &[(PublicKey, CustomerId, u64)],
+) -> Result<(), StoreError> {
+    for page in contacts.chunks(DB_PAGE_ROWS) {
+        let mut statements = Vec::new();
+        for (device, account, at) in page {
+            statements.push(CONTACTS.forgetting(&device.0));
+            statements.push(CONTACTS.adding(&device.0, Some(account.0), at)?);
+        }
+        db.change(&statements)?;
+    }
+    Ok(())
 }
 
 /// Returns the lower (`end` = 0) or upper (`end` = 1) bound of the record ids of a village's

@@ -5,6 +5,7 @@
 //! longer period.
 
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use utoipa::ToSchema;
 
 /// The settings of an account in a village without internet. The payment count and validity period
@@ -59,25 +60,65 @@ pub struct SetVillage {
     pub returns_next_day: bool,
 }
 
-/// A page of villages, by name.
-#[derive(Debug, Serialize, ToSchema)]
+/// The order of a list of villages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum VillageOrder {
+    Name,
+    /// By status, and then by the first deadline.
+    Urgency,
+}
+
+/// A page of villages and boxes.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct Villages {
     pub villages: Vec<VillageSummary>,
     /// The `after` of the next page, if there is one.
     pub next: Option<String>,
 }
 
-/// Totals over a village's phones.
-#[derive(Debug, Default, Serialize, ToSchema)]
+/// How soon a village needs a courier.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum VillageStatus {
+    /// A limit, cover or claim deadline has passed since the last contact, or the village is silent
+    /// and one will pass within the courier's interval.
+    Urgent,
+    /// There has been no contact for the courier's interval, or for two days if none is planned.
+    Due,
+    /// Nothing needs doing.
+    Ok,
+}
+
+/// Totals over the phones of a village, or of a box's accounts that are in no village. Times are in
+/// Unix seconds. Deadlines that had passed before the last contact are left out.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct VillageSummary {
+    /// The name of the village or box.
     pub name: String,
+    /// Whether this is a box, and not a village.
+    pub is_box: bool,
+    /// The boxes that its accounts name.
+    pub boxes: Vec<String>,
+    pub status: VillageStatus,
     pub accounts: u64,
     pub phones: u64,
-    /// When a payment or a limit request of one of its phones last reached the bank, by any route,
-    /// in Unix seconds.
+    /// When one of its phones last reached the bank, by a connection or through a courier. Frozen
+    /// phones do not count.
     pub last_contact: Option<u64>,
-    /// Whether the village's last contact with the bank was over two days ago.
+    /// Whether the last contact was over two days ago. Without any, the time counts from the first
+    /// phone's first limit.
     pub silent: bool,
+    /// The fewest days between trips that any of its accounts expects.
+    pub courier_days: Option<u8>,
+    /// The money that is reserved for its phones' offline limits, in minor units by currency.
+    pub reserved: BTreeMap<String, u64>,
+    /// When the first phone's offline limit expires.
+    pub limits_until: Option<u64>,
+    /// When the first shop's cover stops guaranteeing new sales.
+    pub cover_until: Option<u64>,
+    /// The first deadline for a shop's claims under its cover.
+    pub claims_until: Option<u64>,
     /// Payments that the bank has received and not settled, such as those under review.
     pub unsettled: u64,
     /// Payments or limit requests that have not arrived, although later ones of the same phone have.
@@ -88,18 +129,25 @@ pub struct VillageSummary {
     pub expired: u64,
 }
 
+impl VillageSummary {
+    /// Returns when the first limit, cover or claim period runs out.
+    pub fn first_deadline(&self) -> Option<u64> {
+        [self.limits_until, self.cover_until, self.claims_until].into_iter().flatten().min()
+    }
+}
+
 /// A village and its phones.
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct VillageDetail {
     pub village: VillageSummary,
-    /// The phones with unsettled or missing payments, then the others by the expiry of their limit.
+    /// The phones with unsettled or missing payments, then the others by their first deadline.
     pub phones: Vec<VillagePhone>,
     /// The number of further phones that are not listed.
     pub more: u64,
 }
 
 /// One of a village's phones.
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct VillagePhone {
     pub author: String,
     pub account: String,
@@ -107,9 +155,17 @@ pub struct VillagePhone {
     pub name: Option<String>,
     pub unsettled: u64,
     pub missing: u64,
+    /// The currency's ISO 4217 code.
+    pub currency: String,
+    /// The money that is reserved for its offline limit, in minor units.
+    pub reserved_minor: u64,
     /// When its offline limit expires, in Unix seconds. Renewals since the village's last contact do not
     /// count.
     pub limit_until: Option<u64>,
     /// Whether the phone's offline limit has expired.
     pub expired: bool,
+    /// When its cover stops guaranteeing new sales, in Unix seconds.
+    pub cover_until: Option<u64>,
+    /// The deadline for claims under its cover, in Unix seconds.
+    pub claims_until: Option<u64>,
 }

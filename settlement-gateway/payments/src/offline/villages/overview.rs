@@ -1,134 +1,108 @@
-//! Back-office overview of villages without internet: when each last reached the bank, and which
-//! phones need a courier's visit. A request reads only the accounts of the villages that it shows.
+//! Where the courier must go: each village's last contact, its money and its first deadlines, for
+//! staff and for the metrics. A box counts as a village for those of its accounts that have none.
 
+use super::contacts::Contacts;
+use super::phone::{Deadlines, Phone};
 use hundi_gateway_service::Service;
 use hundi_gateway_service::command::Call;
 use hundi_gateway_service::error::Problem;
-use hundi_gateway_service::paging;
-use hundi_gateway_storage::db::villages;
+use hundi_gateway_service::jobs::{CLOCK_POLL, Job, LastAttempt, Next};
+use hundi_gateway_service::paging::Page;
+use hundi_gateway_storage::db::villages::{self, Place};
 use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
-use hundi_gateway_types::base::terminal_key;
-use hundi_gateway_types::dto::villages::{VillageDetail, VillagePhone, VillageSummary, Villages};
-use hundi_journal::account::CustomerId;
-use hundi_journal::bank::Bank;
+use hundi_gateway_types::dto::villages::{
+    VillageDetail, VillageOrder, VillagePhone, VillageStatus, VillageSummary, Villages,
+};
 use hundi_journal::past::{EventHistory, Topic};
-use hundi_journal::state::EntryStatus;
-use hundi_ledger::id::{AuthorId, NetworkId, PublicKey, Serial};
-use hundi_ledger::record::entry::Class;
-use hundi_node_runtime::api::pagination::Pagination;
+use hundi_ledger::id::{AuthorId, NetworkId, PublicKey};
 use hundi_node_runtime::village::VillageName;
+use hundi_service::village_box::BoxName;
+use serde::Deserialize;
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use utoipa::IntoParams;
 
+const DAY_S: u64 = 86_400;
 const VILLAGES_PER_PAGE: usize = 25;
 /// Maximum number of phones listed on a village's page.
 const PHONES_MAX: usize = 500;
 /// An offline limit is shown as expiring this many seconds before its expiry. A connected phone
 /// renews it two days ahead.
-const EXPIRING_S: u64 = 24 * 3_600;
+const EXPIRING_S: u64 = DAY_S;
 /// Seconds for which an expired offline limit is still reported. After that, the phone counts as
 /// unused.
-const EXPIRED_S: u64 = 30 * 24 * 3_600;
-/// Seconds without contact after which a village is shown as silent. A default offline limit then
-/// has one day left.
-const SILENT_S: u64 = 2 * 24 * 3_600;
-/// A spending grant issued within this many seconds after a village's contact with the bank is
-/// assumed to have reached the phone.
-const ANSWER_S: u64 = 3_600;
-/// Number of a phone's newest spending grants to examine. It exceeds the number that the bank
-/// issues while the phone is out of contact.
-const GRANTS_MAX: usize = 16;
+const EXPIRED_S: u64 = 30 * DAY_S;
+/// Seconds without contact after which a village is silent. A default offline limit then has one day
+/// left.
+const SILENT_S: u64 = 2 * DAY_S;
+/// Seconds between the job's rounds.
+const SURVEY_INTERVAL_S: u64 = 60;
+/// A round reads every villager, so the job then rests this many times as long, up to the maximum.
+const SURVEY_REST: (u32, Duration) = (100, Duration::from_secs(600));
 
-/// One phone's offline payment state, as the bank's ledger records it.
-struct Phone {
-    key: PublicKey,
-    account: CustomerId,
-    /// Upper bound on the number of the journal event in which the phone's last signed record
-    /// arrived.
-    changed: u64,
-    unsettled: u64,
-    missing: u64,
-    /// Issue time of the phone's first spending grant, which it received during enrolment.
-    first_issued: u64,
-    /// Issue and expiry times of the phone's newest spending grants. Empty if the phone is frozen
-    /// or its last grant is closed.
-    grants: Vec<(u64, u64)>,
-    limit_until: Option<u64>,
+#[derive(Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Filter {
+    /// `name`, the default, or `urgency` for the most urgent first.
+    #[param(value_type = Option<String>)]
+    order: Option<VillageOrder>,
 }
 
-impl Phone {
-    fn read(bank: &Bank, key: PublicKey) -> Option<Self> {
-        let author = bank.authors().get(&key).filter(|_| !terminal_key::is_terminal(bank, &key))?;
-        let first = author.undecided_from();
-        let open = author.index.range((Class::Money, 0)..=(Class::Money, u32::MAX));
-        let entries =
-            open.clone().flat_map(|(_, ids)| ids).filter_map(|id| bank.open_entries().get(id));
-        let unsettled =
-            entries.filter(|it| !matches!(it.standing, EntryStatus::Decided(_))).count();
-        let ahead = open.filter_map(|((_, sequence), _)| sequence.checked_sub(first));
-        let numbered = ahead.clone().next_back().map_or(0, |last| u64::from(last) + 1);
-        let grants = author.grants.values().filter(|it| it.grant.serial != Serial::ENROLMENT);
-        let is_over =
-            author.freeze.is_some() || grants.clone().next_back().is_some_and(|it| it.closed);
-        let newest = grants.clone().rev().take(if is_over { 0 } else { GRANTS_MAX });
-        Some(Self {
-            key,
-            account: author.customer,
-            changed: author.changed,
-            unsettled: unsettled as u64,
-            missing: numbered - ahead.count() as u64,
-            first_issued: grants.clone().next().map_or(0, |it| it.grant.not_before.into()),
-            grants: newest.map(|it| (it.grant.not_before.into(), it.grant.expiry.into())).collect(),
-            limit_until: None,
-        })
+pub(super) async fn list(
+    Call { app, .. }: Call,
+    filter: Filter,
+    page: Page,
+) -> Result<Villages, Problem> {
+    let page = page.at_most(VILLAGES_PER_PAGE)?;
+    let (mut places, contacts) = load(&app).await?;
+    if filter.order == Some(VillageOrder::Urgency) {
+        let (mut villages, _) = survey(&app, places, &contacts).await?;
+        villages.sort_by_key(|it| {
+            (it.status, it.first_deadline().unwrap_or(u64::MAX), it.phones == 0, it.last_contact)
+        });
+        let next = page.cut(&mut villages, |it| it.name.clone())?;
+        return Ok(Villages { villages, next });
     }
-
-    /// Computes when the offline limit that the phone actually holds expires. Ignores spending
-    /// grants issued after the village's last contact, which cannot have reached the phone.
-    fn find_limit(&mut self, last_contact: Option<u64>, now: u64) {
-        let reached = self.first_issued.max(last_contact.unwrap_or(0)) + ANSWER_S;
-        let held = self.grants.iter().filter(|(issued, _)| *issued <= reached);
-        self.limit_until = held.map(|(_, expiry)| *expiry).max().filter(|it| it + EXPIRED_S > now);
+    if let Some(after) = &page.after {
+        let after = canonical(after)?;
+        places.retain(|it| it.key > after);
     }
-
-    fn expires_before(&self, time: u64) -> bool {
-        self.limit_until.is_some_and(|until| until < time)
-    }
-}
-
-pub(super) async fn list(Call { app, .. }: Call, query: Pagination) -> Result<Villages, Problem> {
-    let size = paging::size(query.limit, VILLAGES_PER_PAGE)?;
-    let mut last =
-        query.after.map(|name| name.parse::<VillageName>()).transpose().map_err(Problem::input)?;
-    let mut page = Villages { villages: Vec::new(), next: None };
-    while let Some(village) = app.with_db(move |db| villages::next(db, last.as_ref())).await? {
-        if page.villages.len() == size {
-            page.next = page.villages.last().map(|it| it.name.clone());
-            break;
-        }
-        page.villages.extend(summarise(&app, village.clone()).await?.map(|(summary, _)| summary));
-        last = Some(village);
-    }
-    Ok(page)
+    let size = page.size()?;
+    let next = (places.len() > size).then(|| places[size - 1].name.clone());
+    places.truncate(size);
+    Ok(Villages { villages: survey(&app, places, &contacts).await?.0, next })
 }
 
 pub(super) async fn show(Call { app, at: name, .. }: Call) -> Result<VillageDetail, Problem> {
-    let found = summarise(&app, name.parse().map_err(Problem::input)?).await?;
-    let (village, mut phones) =
-        found.ok_or_else(|| Problem::not_found("no account is in this village"))?;
+    let (key, (places, contacts)) = (canonical(&name)?, load(&app).await?);
+    let place = places.into_iter().find(|it| it.key == key);
+    let place = place.ok_or_else(|| Problem::not_found("no account is in this village"))?;
+    let (village, phones) = summarise(&app, place, &contacts).await?;
     let (now, bank) = (app.clock.now(), app.number);
-    phones
-        .sort_by_key(|it| (Reverse(it.unsettled + it.missing), it.limit_until.unwrap_or(u64::MAX)));
+    let mut phones = Vec::from_iter(phones.into_iter().map(|phone| {
+        let held = phone.deadlines(village.last_contact);
+        (phone, Deadlines { limit: held.limit.filter(|it| it + EXPIRED_S > now), ..held })
+    }));
+    phones.sort_by_key(|(it, held)| {
+        let first = [held.limit, held.cover, held.claims].into_iter().flatten().min();
+        (Reverse(it.unsettled + it.missing), first.unwrap_or(u64::MAX))
+    });
     let more = phones.len().saturating_sub(PHONES_MAX) as u64;
     let phones = app.with_db(move |db| {
-        let row = |phone: Phone| {
+        let row = |(phone, held): (Phone, Deadlines)| {
             Ok(VillagePhone {
                 author: AuthorId { bank, key: phone.key }.to_string(),
                 account: phone.account.to_string(),
                 name: db.account(&phone.account)?.map(|row| row.name),
                 unsettled: phone.unsettled,
                 missing: phone.missing,
-                limit_until: phone.limit_until,
-                expired: phone.expires_before(now),
+                currency: phone.currency.code(),
+                reserved_minor: phone.reserved_minor,
+                limit_until: held.limit,
+                expired: held.limit.is_some_and(|it| it < now),
+                cover_until: held.cover,
+                claims_until: held.claims,
             })
         };
         phones.into_iter().take(PHONES_MAX).map(row).collect()
@@ -136,15 +110,61 @@ pub(super) async fn show(Call { app, at: name, .. }: Call) -> Result<VillageDeta
     Ok(VillageDetail { village, phones: phones.await?, more })
 }
 
+/// Keeps the villages' metrics current, and stores their phones' contacts.
+pub fn job() -> Job {
+    let job = Job::with_state(
+        "villages",
+        CLOCK_POLL,
+        |_| LastAttempt::default(),
+        |app, last| {
+            Box::pin(async {
+                if !last.is_due(app, SURVEY_INTERVAL_S) {
+                    return Ok(Next::Idle);
+                }
+                let (places, contacts) = load(app).await?;
+                let (villages, phones) = survey(app, places, &contacts).await?;
+                app.monitor.metrics.set_villages(&villages);
+                let devices = phones.iter().map(|it| (it.key, it.account)).collect();
+                contacts.store(app, devices).await.map(|()| Next::Wait)
+            })
+        },
+    );
+    job.resting(SURVEY_REST.0, Duration::ZERO..=SURVEY_REST.1)
+}
+
+fn canonical(name: &str) -> Result<String, Problem> {
+    match name.parse::<BoxName>() {
+        Ok(name) => Ok(name.to_string()),
+        Err(_) => Ok(name.parse::<VillageName>().map_err(Problem::input)?.canonical()),
+    }
+}
+
+async fn load(app: &Service) -> Result<(Vec<Place>, Contacts), Problem> {
+    Ok((app.with_db(villages::places).await?, Contacts::load(app).await?))
+}
+
+async fn survey(
+    app: &Service,
+    places: Vec<Place>,
+    contacts: &Contacts,
+) -> Result<(Vec<VillageSummary>, Vec<Phone>), Problem> {
+    let (mut summaries, mut all) = (Vec::new(), Vec::new());
+    for place in places {
+        let (summary, phones) = summarise(app, place, contacts).await?;
+        summaries.push(summary);
+        all.extend(phones);
+    }
+    Ok((summaries, all))
+}
+
 async fn summarise(
     app: &Service,
-    village: VillageName,
-) -> Result<Option<(VillageSummary, Vec<Phone>)>, Problem> {
-    let residents = app.with_db(move |db| villages::residents(db, &village)).await?;
-    let Some((name, accounts)) = residents else { return Ok(None) };
+    place: Place,
+    contacts: &Contacts,
+) -> Result<(VillageSummary, Vec<Phone>), Problem> {
     let (mut phones, mut past) = (Vec::new(), EventHistory::default());
     // Query in pages, so that payment settlement can run in between.
-    for page in accounts.chunks(DB_PAGE_ROWS).map(Vec::from) {
+    for page in place.accounts.chunks(DB_PAGE_ROWS).map(Vec::from) {
         let query = app.bank.ask(move |bank| {
             let keys =
                 page.iter().filter_map(|it| bank.customers().get(it)).flat_map(|it| &it.authors);
@@ -154,29 +174,63 @@ async fn summarise(
         phones.extend(found);
         past = history;
     }
-    let (network, now) = (app.network, app.clock.now());
-    let devices = phones.iter().map(|phone| (phone.changed, phone.key)).collect();
-    let last_contact =
-        app.with_journal(move |_| Ok(last_contact(&past, &network, devices))).await?;
-    phones.iter_mut().for_each(|phone| phone.find_limit(last_contact, now));
-    let expiring_before = |time| phones.iter().filter(|it| it.expires_before(time)).count() as u64;
-    let summary = VillageSummary {
-        name,
-        accounts: accounts.len() as u64,
+    // A frozen phone may be anywhere, and tells nothing of its village.
+    let (network, active) = (app.network, phones.iter().filter(|it| !it.is_frozen));
+    let devices = active.clone().map(|phone| (phone.changed, phone.key)).collect();
+    let signed = app.with_journal(move |_| Ok(last_record(&past, &network, devices))).await?;
+    let last_contact = active.filter_map(|it| contacts.of(&it.key)).max().max(signed);
+    Ok((assess(place, &phones, last_contact, app.clock.now()), phones))
+}
+
+fn assess(place: Place, phones: &[Phone], last_contact: Option<u64>, now: u64) -> VillageSummary {
+    let active = Vec::from_iter(phones.iter().filter(|it| !it.is_frozen));
+    // A village that was never heard from has been silent since its first phone joined.
+    let heard = last_contact.or_else(|| active.iter().filter_map(|it| it.first_issued).min());
+    let is_silent_for = |seconds| !active.is_empty() && heard.is_none_or(|at| at + seconds < now);
+    let held = Vec::from_iter(active.iter().map(|it| it.deadlines(last_contact)));
+    // Another trip would not renew what had run out before the last one, as on an unused phone.
+    let first = |of: fn(&Deadlines) -> Option<u64>| {
+        held.iter().filter_map(of).filter(|it| Some(*it) > last_contact).min()
+    };
+    let limits = held.iter().filter_map(|it| it.limit).filter(|it| it + EXPIRED_S > now);
+    let expiring_before = |time| limits.clone().filter(|it| *it < time).count() as u64;
+    let mut reserved = BTreeMap::<String, u64>::new();
+    for phone in phones {
+        *reserved.entry(phone.currency.code()).or_default() += phone.reserved_minor;
+    }
+    let interval = place.courier_days.map_or(SILENT_S, |days| u64::from(days) * DAY_S);
+    let mut summary = VillageSummary {
+        name: place.name,
+        is_box: place.is_box,
+        boxes: place.boxes.into_iter().collect(),
+        status: VillageStatus::Ok,
+        accounts: place.accounts.len() as u64,
         phones: phones.len() as u64,
         last_contact,
-        silent: last_contact.is_some_and(|at| at + SILENT_S < now),
+        silent: is_silent_for(SILENT_S),
+        courier_days: place.courier_days,
+        reserved,
+        limits_until: first(|it| it.limit),
+        cover_until: first(|it| it.cover),
+        claims_until: first(|it| it.claims),
         unsettled: phones.iter().map(|it| it.unsettled).sum(),
         missing: phones.iter().map(|it| it.missing).sum(),
         expiring: expiring_before(now + EXPIRING_S) - expiring_before(now),
         expired: expiring_before(now),
     };
-    Ok(Some((summary, phones)))
+    // A village that is in contact renews its own limits, however soon they end.
+    let horizon = if summary.silent { now + interval } else { now };
+    if summary.first_deadline().is_some_and(|it| it < horizon) {
+        summary.status = VillageStatus::Urgent;
+    } else if is_silent_for(interval) {
+        summary.status = VillageStatus::Due;
+    }
+    summary
 }
 
 /// Returns when the bank last received a signed record from any of these devices. Skips devices
 /// that have not changed since the newest record found so far.
-fn last_contact(
+fn last_record(
     past: &EventHistory,
     network: &NetworkId,
     mut devices: Vec<(u64, PublicKey)>,
