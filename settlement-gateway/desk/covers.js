@@ -3,17 +3,30 @@
 import { html } from "/page/vendor/preact.js";
 import { at, to } from "/desk/address.js";
 import { useData } from "/desk/data.js";
-import { Facts, Moment, Offer } from "/desk/parts.js";
-import { money, say } from "/desk/words.js";
+import { Facts, Moment, Offer, given } from "/desk/parts.js";
+import { money, say, typedSum } from "/desk/words.js";
 
 /** @typedef {{ offered_minor: number, agreed_minor: number, lent_minor: number, spent_minor: number, is_overdue: boolean }} Advance */
 /** @typedef {{ robbed: boolean, blocks_limits: boolean, is_covered: boolean, set_aside_minor: number, owed_minor: number }} Liability */
 
-/** @param {{ device: { id: string, account: string, currency: string, frozen: string | null } }} props */
-export function DeviceCover({ device: { id: author, account, currency, frozen } }) {
-  /** @type {{ id: string, ceiling_minor: number, per_payer_minor: number, used_minor: number, accept_until: number, present_by: number, advance?: Advance, is_agent: boolean }[]} */
-  const covers = useData(at(["covers"], { account })).data?.covers ?? [];
-  const cover = covers.find((it) => it.id === author);
+/** @typedef {{ id: string, account: string, currency: string, frozen: string | null }} Device */
+/** @typedef {{ id: string, ceiling_minor: number, per_payer_minor: number, used_minor: number, accept_until: number, present_by: number, advance?: Advance, is_agent: boolean }} Cover */
+
+/** @param {{ device: Device }} props */
+export function DeviceCover({ device }) {
+  const asked = useData(at(["covers"], { account: device.account }));
+  /** @param {{ covers: Cover[] }} page */
+  const draw = ({ covers }) => html`<${KnownCover} device=${device} cover=${covers.find((it) => it.id === device.id)} />`;
+  return html`${!asked.data && html`<h2>${say("cover")}</h2>`}${given(asked, draw)}`;
+}
+
+/** The terms with which the form opens. A payer's usual quarter stays blank, so that it follows a new ceiling. @param {Cover} cover @param {string} currency */
+function typedTerms({ ceiling_minor: ceiling, per_payer_minor: perPayer }, currency) {
+  return { ceiling_minor: typedSum(ceiling, currency), per_payer_minor: perPayer === Math.floor(ceiling / 4) ? "" : typedSum(perPayer, currency) };
+}
+
+/** @param {{ device: Device, cover?: Cover }} props */
+function KnownCover({ device: { id: author, currency, frozen }, cover }) {
   if (frozen && !cover) return null;
   const facts = cover && [
     [say("field-ceiling_minor"), money(cover.ceiling_minor, currency)],
@@ -25,7 +38,7 @@ export function DeviceCover({ device: { id: author, account, currency, frozen } 
   ];
   const isOpen = Boolean(cover?.ceiling_minor) && !frozen;
   return html`<h2>${say("cover")}</h2>${facts ? html`<${Facts} of=${facts} />` : html`<p class="soft">${say("no-cover")}</p>`}
-    <p class="buttons"><${Offer} kind="covers" author=${author} />
+    <p class="buttons"><${Offer} kind="covers" author=${author} ...${cover && typedTerms(cover, currency)} />
       ${cover?.is_agent ? html`<${Offer} kind="covers-unmark" author=${author} />` : isOpen && html`<${Offer} kind="covers-mark" author=${author} />`}</p>
     ${(isOpen || cover?.advance) && html`<${DeviceAdvance} of=${cover?.advance} author=${author} currency=${currency} isOpen=${isOpen} />`}`;
 }
@@ -36,7 +49,7 @@ function DeviceAdvance({ of, author, currency, isOpen }) {
   const facts = amounts?.map(([name, minor]) => [say(`advance-${name}`), money(minor, currency)]);
   return html`<h2>${say("advance")}</h2>${facts ? html`<${Facts} of=${facts} />` : html`<p class="soft">${say("no-advance")}</p>`}
     ${of?.is_overdue && html`<p class="note">${say("advance-overdue")}</p>`}
-    <p class="buttons">${isOpen && html`<${Offer} kind="covers-advance" author=${author} />`}
+    <p class="buttons">${isOpen && html`<${Offer} kind="covers-advance" author=${author} advance_minor=${of && typedSum(of.offered_minor, currency)} />`}
       ${of?.is_overdue && html`<${Offer} kind="covers-write-off" author=${author} />`}</p>`;
 }
 

@@ -58,7 +58,7 @@ export function Details({ owner, me }) {
     ]} />${known.own_changes?.map(({ at: time, what, was }) => html`<p class="soft small"><${Moment} at=${time} />: ${say("own-change", { what: say(`field-${what}`), was: was || say("not-known") })}</p>`)}</div>
     <p class="buttons">${!onlyReads() && html`<button class="do" onClick=${() => open(true)}>${say("deed-accounts-details")}</button>`}
       <${Offer} kind="accounts-merge" account=${account} />
-      ${owner.closed ? html`<${Offer} kind="accounts-erase" account=${account} />` : html`<${Offer} kind="accounts-village" account=${account} ...${(village?.box || village?.village) && village} />`}</p>`;
+      ${owner.closed ? html`<${Offer} kind="accounts-erase" account=${account} />` : village && html`<${Offer} kind="accounts-village" account=${account} ...${(village.box || village.village) && { courier_days: 0, ...village }} />`}</p>`;
   return html`${deed && html`<${Result} deed=${deed} changed=${setDeed} />`}
     ${given(asked, (known) => (isOpen ? html`<${Change} account=${account} known=${known} me=${me} done=${done} />` : facts(known)))}`;
 }

@@ -12,7 +12,7 @@ export const FORMS = {
   provision: ["currency", ...MOVES], take_back: ["currency", ...MOVES], pay_out: ["account", ...MOVES],
   accounts: ["name", "currency"], "accounts-name": ["name"], "accounts-close": [],
   "accounts-links": ["other"], "accounts-export": [], "accounts-merge": ["other"], "accounts-erase": [], "accounts-pause": [], "accounts-resume": [],
-  "accounts-village": ["village", "box", "payments", "days"], "switches-off": ["way", "group", "notice"], "switches-on": [],
+  "accounts-village": ["village", "box", "payments", "days", "courier_days", "returns_next_day"], "switches-off": ["way", "group", "notice"], "switches-on": [],
   "accounts-dispute": ["note", "payment"], "accounts-flag": ["note", "payment"], "accounts-place": ["place"], "risk-rule": ["action", "threshold", "above"], "risk-flow": ["action", "threshold", "above"], "risk-large": ["action", "above"], "risk-use": [],
   "accounts-category": ["mcc"], "accounts-guardian": ["guardian"], "accounts-link-savings": ["core_number"], "accounts-unlink-savings": [],
   "reviews-clear": [], "reviews-confirm": [], "reviews-release": [], "reviews-refuse": [],

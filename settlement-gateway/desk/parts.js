@@ -2,12 +2,13 @@
 
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { to } from "/desk/address.js";
+import { inStaffWords } from "/desk/plain.js";
 import { onlyReads } from "/desk/role.js";
 import { clock, longDay, moment } from "/desk/when.js";
-import { money, say, sentence, zerosInWords } from "/desk/words.js";
+import { money, say, zerosInWords } from "/desk/words.js";
 
 /** What is wrong, read aloud at once. */
-export const Problem = ({ text }) => text && html`<p class="note problem" role="alert">${sentence(text)}</p>`;
+export const Problem = ({ text }) => text && html`<p class="note problem" role="alert">${inStaffWords(text)}</p>`;
 
 /** The name of a screen. */
 export function Title({ text, children }) {

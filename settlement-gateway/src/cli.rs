@@ -79,7 +79,10 @@ pub(crate) struct Args {
 /// Headings of the command list in `--help`.
 pub(crate) const GROUPS: &Groups = &[
     ("Setup", &["setup", "init", "run", "sandbox", "advance-clock", "root", "key"]),
-    ("Customers", &["account", "invite", "invitations", "confirm", "village", "villages", "import"]),
+    (
+        "Customers",
+        &["account", "invite", "invitations", "confirm", "village", "villages", "import"],
+    ),
     (
         "Money",
         &[

@@ -8,7 +8,9 @@ use super::why::AuditReason;
 use clap::Args;
 use hundi_gateway_types::base::format::show_moment;
 use hundi_gateway_types::dto::accounts::Account;
-use hundi_gateway_types::dto::villages::{SetVillage, Village, VillageStatus, VillageSummary, Villages};
+use hundi_gateway_types::dto::villages::{
+    SetVillage, Village, VillageStatus, VillageSummary, Villages,
+};
 use hundi_journal::renewal::{Courier, OfflineAllowance};
 use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};

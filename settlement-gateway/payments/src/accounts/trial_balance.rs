@@ -61,6 +61,11 @@ pub(crate) fn add_up(books: &LedgerBooks) -> Balances {
     for row in books.trial_balance() {
         let listed = Some(row.account).filter(chart::is_listed);
         *all.entry((row.currency, chart::kind(&row.account), listed)).or_default() += row.balance;
+        if row.account == Account::GuaranteePool {
+            for (kind, credit) in [(chart::PROVISION, -row.balance), (chart::LOSSES, row.balance)] {
+                *all.entry((row.currency, kind, None)).or_default() += credit;
+            }
+        }
     }
     all
 }

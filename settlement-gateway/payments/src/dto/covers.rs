@@ -100,8 +100,8 @@ pub struct CoverTotals {
 pub(crate) struct SetCover {
     /// The shop's device.
     pub(crate) author: String,
-    /// The ceiling; zero withdraws the cover. If omitted, the bank's default applies, except that a
-    /// request with `advance_minor` or `agent` keeps an existing cover.
+    /// The ceiling; zero withdraws the cover. If omitted, the bank's default applies, unless that would
+    /// withdraw it. A request with `advance_minor` or `agent` then keeps an existing cover.
     pub(crate) ceiling_minor: Option<u64>,
     /// The part that one paying device may use. Defaults to a quarter.
     pub(crate) per_payer_minor: Option<u64>,

@@ -25,8 +25,12 @@ use std::ops::RangeInclusive;
 pub fn commands() -> Vec<Command> {
     let path = "/v1/accounts/{id}/village";
     vec![
-        command::find_page("/v1/villages", "List villages and boxes with their deadlines", overview::list)
-            .scopes(&[Read]),
+        command::find_page(
+            "/v1/villages",
+            "List villages and boxes with their deadlines",
+            overview::list,
+        )
+        .scopes(&[Read]),
         read("/v1/villages/{name}", "Get a village and its phones", overview::show).scopes(&[Read]),
         read(path, "Get an account's village, box and offline allowance", show).scopes(&[Read]),
         // Needs a reviewer, because allowing more offline payments or days also lets a thief use a

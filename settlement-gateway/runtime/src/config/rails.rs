@@ -4,6 +4,7 @@
 
 mod file;
 
+use hundi_gateway_types::base::chart;
 use hundi_gateway_types::dto::rails::{Decision, Tariff};
 use hundi_ledger::id::BankNumber;
 use hundi_ledger::money::Currency;
@@ -61,7 +62,9 @@ impl LedgerSettings {
     /// Returns the bank's code for an account of the trial balance, or its name if there are no codes.
     pub fn code<'a>(&'a self, name: &'a str) -> Option<&'a str> {
         let kind = name.split_once(':').map_or(name, |(kind, _)| kind);
-        let code = [name, kind, "other"].into_iter().find_map(|it| self.codes.get(it));
+        // Earlier releases posted the provision as a loss.
+        let former = if name == chart::PROVISION { chart::LOSSES } else { kind };
+        let code = [name, kind, former, "other"].into_iter().find_map(|it| self.codes.get(it));
         code.map(String::as_str).or(self.codes.is_empty().then_some(name))
     }
 }

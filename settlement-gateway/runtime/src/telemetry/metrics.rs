@@ -107,8 +107,10 @@ const LIMITS: MetricSpec =
     MetricSpec("mesh_limits_reached", "Times that each mesh limit was reached");
 const PEERS: MetricSpec =
     MetricSpec("mesh_peers", "Peers that need attention: `unnamed_archive` or `unknown_box`");
-const VILLAGES: MetricSpec =
-    MetricSpec("villages", "Villages and boxes by their need of a courier: `urgent`, `due` or `ok`");
+const VILLAGES: MetricSpec = MetricSpec(
+    "villages",
+    "Villages and boxes by their need of a courier: `urgent`, `due` or `ok`",
+);
 const VILLAGE_DEADLINE: MetricSpec = MetricSpec(
     "village_deadline_seconds",
     "Unix time at which the first village's `limits`, `cover` or `claims` run out, or 0",

@@ -131,8 +131,9 @@ pub struct Place {
 pub fn places(db: &dyn Database) -> Result<Vec<Place>, StoreError> {
     let account_of = |id: &[u8]| id.last_chunk().copied().map(CustomerId);
     let rows = VILLAGES.rest(db, &[])?.into_iter();
-    let mut settings =
-        BTreeMap::from_iter(rows.filter_map(|(id, it)| Some((account_of(&id)?, it.with_courier()))));
+    let mut settings = BTreeMap::from_iter(
+        rows.filter_map(|(id, it)| Some((account_of(&id)?, it.with_courier()))),
+    );
     let mut places = BTreeMap::<String, Place>::new();
     let mut add = |key: String, (name, is_box), account, terms: Village| {
         let new = |key: &String| Place { key: key.clone(), name, is_box, ..Place::default() };

@@ -11,6 +11,11 @@ use hundi_ledger::money::Currency;
 pub const TILL: &str = "till";
 /// The counterpart of [`TILL`]: cash over or short.
 pub const TILL_DIFFERENCE: &str = "till_difference";
+/// The expense for what the guarantee pool still holds, and so always the pool's opposite. The journal
+/// books it to [`LOSSES`]; reports take it out, so that what remains there has really been lost.
+pub const PROVISION: &str = "guarantee_provision";
+pub const LOSSES: &str = "loss_expense";
+pub const POOL: &str = "guarantee_pool";
 
 /// Returns the kind of an account, such as `customer`, `held` or `provider`.
 pub fn kind(account: &Account) -> &'static str {

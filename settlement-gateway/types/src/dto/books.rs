@@ -67,7 +67,10 @@ const CLASSES: [(&str, &[&str]); 4] = [
         "unidentified_receipts",
     ]),
     ("income", &["fee_income", "provider_commission", "exchange_margin"]),
-    ("expense", &["provider_charges", "external_losses", "interbank_losses", "loss_expense", "till_difference"]),
+    ("expense", &[
+        "provider_charges", "external_losses", "interbank_losses", "guarantee_provision",
+        "loss_expense", "till_difference",
+    ]),
 ];
 
 impl TrialLine {

@@ -203,8 +203,24 @@ impl Source {
         }
         position.until = until;
         add_all(&mut position.balances, &change, 1)?;
+        let provision = provision_due(&position.balances)?;
+        add_all(&mut position.balances, &provision, 1)?;
+        add_all(&mut change, &provision, 1)?;
         Ok(change)
     }
+}
+
+/// Returns the transfer from the losses that makes the provision the pool's opposite. It also moves the
+/// funding that an earlier release has posted as a loss.
+fn provision_due(balances: &Debits) -> Result<Debits, Problem> {
+    let mut due = Debits::new();
+    for (currency, accounts) in balances {
+        let both = [chart::POOL, chart::PROVISION].map(|it| accounts.get(it).copied().unwrap_or(0));
+        let excess = both.into_iter().map(i128::from).sum::<i128>();
+        add(&mut due, currency, chart::PROVISION, -excess)?;
+        add(&mut due, currency, chart::LOSSES, excess)?;
+    }
+    Ok(due)
 }
 
 /// Returns the time at which a closed day ended, even if the time zone has changed since.

@@ -222,7 +222,7 @@ pub(super) async fn postings(
             // All transactions of an external payment have its ID as their reference.
             let payment = line.external.as_ref().and_then(|it| it.payment.as_ref());
             let reference = payment.unwrap_or(&line.id);
-            for side in &row.sides {
+            for side in &row.postings() {
                 let name = side
                     .owner
                     .filter(|it| EscrowId::of(it).is_none())

@@ -33,11 +33,11 @@ use std::sync::Arc;
 pub(super) const OPERATOR_LOGIN: &str = "-";
 
 /// One posting (debit or credit) of a transaction.
-#[derive(Debug)]
+#[derive(Clone, Copy, Debug)]
 pub(super) struct Side {
     /// Kind of ledger account, such as `nostro` or `reserve`.
     pub(super) book: &'static str,
-    /// `None` for the accounts of tills, which are not in the journal.
+    /// `None` for the accounts of tills and the guarantee provision, which are not in the journal.
     pub(super) account: Option<Account>,
     pub(super) owner: Option<CustomerId>,
     /// For an escrow account that pays out: the customer whose money it was.
@@ -47,6 +47,11 @@ pub(super) struct Side {
 }
 
 impl Side {
+    /// A posting to an account that only reports have.
+    fn derived(book: &'static str, minor: i64) -> Self {
+        Self { book, account: None, owner: None, payer: None, minor }
+    }
+
     /// Returns the customer to show for this posting. For an escrow account, that is the original
     /// payer when the funds go to the payee, and `None` otherwise.
     pub(super) fn customer(&self) -> Option<CustomerId> {
@@ -89,7 +94,7 @@ impl Row {
     /// Builds rows for a till's cash shortage or surplus and for later corrections that explain it.
     pub(super) fn from_till(till: &Till, requests: &BTreeMap<[u8; 16], String>) -> Vec<Self> {
         let row = |(at, request, minor): (u64, &str, i64)| {
-            let side = |book, minor| Side { book, account: None, owner: None, payer: None, minor };
+            let side = Side::derived;
             let mut sides = vec![side(chart::TILL, minor), side(chart::TILL_DIFFERENCE, -minor)];
             sides.sort_by_key(|it| -it.minor);
             let change_request = request.parse::<CustomerId>().ok().map(|CustomerId(request)| {
@@ -109,6 +114,16 @@ impl Row {
             })
         };
         differences(till).into_iter().filter_map(row).collect()
+    }
+
+    /// Returns the row's lines in the posting file. What the pool pays is a loss, and uses up as much
+    /// of the provision.
+    pub(super) fn postings(&self) -> Vec<Side> {
+        let pooled =
+            self.sides.iter().filter(|it| [chart::POOL, chart::PROVISION].contains(&it.book));
+        let lost: i64 = pooled.map(|it| it.minor).sum();
+        let moved = [Side::derived(chart::LOSSES, lost), Side::derived(chart::PROVISION, -lost)];
+        self.sides.iter().copied().chain(moved.into_iter().filter(|_| lost != 0)).collect()
     }
 
     /// Returns the name of one of the row's accounts in the posting file.
@@ -183,6 +198,13 @@ impl RowContext {
         booking: Option<Arc<Booking>>,
     ) -> Row {
         let mut sides: Vec<Side> = transaction.postings().iter().map(|it| self.side(it)).collect();
+        if let [one, other] = &mut sides[..]
+            && let (chart::LOSSES, chart::POOL) | (chart::POOL, chart::LOSSES) =
+                (one.book, other.book)
+        {
+            let funding = if one.book == chart::LOSSES { one } else { other };
+            *funding = Side::derived(chart::PROVISION, funding.minor);
+        }
         // The report shows the first posting as the payer and the last as the payee. A payment on
         // credit adds loan postings of the same amount, so sort those to the middle.
         sides.sort_by_key(|it| {

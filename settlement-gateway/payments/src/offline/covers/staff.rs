@@ -113,9 +113,7 @@ async fn write_off(call: Call) -> Result<DeviceCover, Problem> {
 async fn set(Call { app, .. }: Call, body: SetCover) -> Result<DeviceCover, Problem> {
     let device = parse_author(&app, &body.author)?;
     if body.per_payer_minor > body.ceiling_minor {
-        return Err(Problem::input(
-            "`per_payer_minor` needs a `ceiling_minor` that is at least as high",
-        ));
+        return Err(Problem::input("`per_payer_minor` must not exceed `ceiling_minor`"));
     }
     if body.per_payer_minor == Some(0) && body.ceiling_minor > Some(0) {
         return Err(Problem::input(
@@ -167,6 +165,13 @@ impl CoverChange {
         let held = bank.covers().get(&device);
         let kept = held.filter(|_| !is_custom && (advance.is_some() || agent.is_some()));
         let ceiling = kept.map_or(terms.ceiling, |it| it.terms.ceiling);
+        // Only an explicit zero withdraws cover.
+        let is_unchanged = held.is_some_and(|it| it.terms.ceiling.is_zero());
+        if !is_custom && ceiling.is_zero() && !is_unchanged && (advance, agent) == (None, None) {
+            return Err(Problem::conflict(
+                "this device gets no cover by default: give a ceiling, or 0 for no cover",
+            ));
+        }
         if agent == Some(true) && ceiling.is_zero() {
             return Err(Problem::conflict("an agent needs cover: give this device a ceiling"));
         }

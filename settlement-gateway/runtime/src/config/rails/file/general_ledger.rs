@@ -10,7 +10,8 @@ const CODE_CHARS_MAX: usize = 64;
 /// The kinds of account that are one line of the trial balance.
 const SINGLE: &str = "cash settlement till till_difference customer held reserve pending_in suspense \
     customer_loan credit_committed customer_receivable double_spend_receivable guarantee_pool \
-    unidentified_receipts fee_income exchange_margin exchange_position external_losses loss_expense";
+    unidentified_receipts fee_income exchange_margin exchange_position external_losses loss_expense \
+    guarantee_provision";
 /// The kinds that have a line for each rail, bank or purpose.
 const DIVIDED: &str =
     "provider provider_charges provider_commission due_to due_from interbank_losses house";
