@@ -3,9 +3,10 @@
 import { html, useState } from "/page/vendor/preact.js";
 import { patient } from "/desk/api.js";
 import { forget } from "/desk/data.js";
+import { inStaffWords } from "/desk/plain.js";
 import { onlyReads } from "/desk/role.js";
 import { clock, now } from "/desk/when.js";
-import { say, sentence } from "/desk/words.js";
+import { say } from "/desk/words.js";
 
 /** @param {{ label: string, done: string, path: string, body?: object }} props `label` and `done` name words. */
 export function Action({ label, done, path, body = {} }) {
@@ -18,7 +19,7 @@ export function Action({ label, done, path, body = {} }) {
       setState({ text: say(done, { time: clock(now()) }) });
       forget();
     } catch (error) {
-      setState({ isFailed: true, text: sentence(/** @type {Error} */ (error).message) });
+      setState({ isFailed: true, text: inStaffWords(/** @type {Error} */ (error).message) });
     }
   };
   return !onlyReads() && html`<button type="button" aria-disabled=${Boolean(state.isBusy)} onClick=${send}>${say(label)}</button>

@@ -2,7 +2,8 @@
 
 use crate::client::Api;
 use crate::desk::{agree, deed, member};
-use crate::gateway::{DAY, Setup, advance, audited, balance, device, open};
+use crate::gateway::{DAY, Running, Setup, advance, audited, balance, device, init, open};
+use crate::gateway::{midday_zone, set_midday_zone};
 use data_encoding::BASE64;
 use hundi_ledger::record::receipt::PayeeVerdict::Accepted;
 use hundi_people::{Made, Person};
@@ -201,4 +202,63 @@ fn limits_and_grants_obey_the_banks_maximums() {
         let reserved = bank.read(&format!("/v1/accounts/{account}"))["reserved_minor"].as_u64();
         assert!((Some(50_001)..=Some(200_000)).contains(&reserved), "{reserved:?}");
     });
+}
+
+#[test]
+fn omitted_ceiling_does_not_withdraw_cover() {
+    at_a_bank("none", |bank, _| {
+        let author = open(bank, "Sita", 1, 1, 1).0.author.to_string();
+        provision(bank, 2_000);
+        let set = |ceiling: Option<u64>| {
+            let (status, cover) =
+                bank.post("/v1/covers", &json!({ "author": author, "ceiling_minor": ceiling }));
+            (status, cover["is_custom"].as_bool())
+        };
+        assert_eq!([set(None), set(Some(2_000)), set(None)].map(|it| it.0), [409, 200, 409]);
+        assert_eq!(bank.read(&format!("/v1/covers/{author}"))["ceiling_minor"], 2_000);
+        assert_eq!([set(Some(0)), set(None)], [(200, Some(true)), (200, Some(false))]);
+    });
+}
+
+#[test]
+fn every_report_separates_the_pools_funding_from_losses() {
+    let dir = tempfile::tempdir().unwrap();
+    let home = init(&dir.path().join("bank"));
+    set_midday_zone(home.dir());
+    let test = |gateway: &Running, _| {
+        let bank = &gateway.api;
+        let (mut asha, hers) = open(bank, "Asha", 1, 500, 500);
+        let [(first, _), (shop, _)] = [2, 3].map(|n| open(bank, "Shop", n, 1, 1));
+        provision(bank, 31_000);
+        bank.ok(
+            "/v1/operations",
+            &json!({ "kind": "take_back", "currency": "INR", "amount_minor": 1_000 }),
+        );
+        let totals = || bank.read("/v1/books")["currencies"]["INR"]["accounts"].take();
+        assert_eq!([&totals()["guarantee_provision"], &totals()["loss_expense"]], [-30_000, 0]);
+
+        let sales = double_spend(&mut asha, [&first, &shop]);
+        let unpaid = json!({ "entries": [sales[1].id.to_string()] });
+        bank.submit(&sales.map(|it| it.item));
+        bank.ok("/v1/debts/pay", &unpaid);
+        bank.ok("/v1/debts/write-off", &unpaid);
+        assert_eq!(balance(bank, &hers), 0);
+        let day = midday_zone().day(bank.read("/v1/status")["time"].as_u64().unwrap());
+        advance(bank, DAY);
+        bank.ok(&format!("/v1/days/{day}/close"), &json!({}));
+
+        let file = String::from_utf8(bank.download(&format!("/v1/postings/{day}.csv"))).unwrap();
+        let entry = bank.read(&format!("/v1/general-ledger/{day}"))["entries"][0].take();
+        for (account, debit) in [("guarantee_provision", 29_500), ("loss_expense", 500)] {
+            assert_eq!(totals()[account], -debit);
+            let line = entry["lines"].as_array().unwrap().iter().find(|it| it["code"] == account);
+            assert_eq!(line.unwrap()["debit_minor"], debit);
+            let rows = file.lines().map(|it| Vec::from_iter(it.split(',')));
+            let minor = |cell: &str| cell.replace('.', "").parse::<i64>().unwrap_or(0);
+            let posted = rows.filter(|it| it[1] == account).map(|it| minor(it[2]) - minor(it[3]));
+            assert_eq!(posted.sum::<i64>(), debit, "{file}");
+        }
+        audited(bank);
+    };
+    Setup::default().run_in(&home, Box::new(test));
 }

@@ -2,7 +2,11 @@
 //! staff overview.
 
 use crate::client::Api;
+use crate::command_line::{command, connect, init as init_bank, json as run, spawn};
+use crate::covers::provision;
 use crate::gateway::{DAY, Running, Setup, advance, audited, balance, init, open};
+use crate::mail::news;
+use hundi_kit::wait::wait_for;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::item::Item;
 use hundi_node::container;
@@ -222,4 +226,115 @@ async fn villages_are_listed_in_pages() {
     });
     asked.await;
     gateway.stop().await;
+}
+
+/// Opens an account with a phone whose limit of 400 lasts for `days`, and gives it a village or a box.
+fn settle(bank: &Api, seed: u8, days: u64, place: &Value) -> Person {
+    let (phone, account) = open(bank, "Asha", seed, 5_000, 100);
+    bank.ok(&format!("/v1/accounts/{account}/village"), place);
+    let author = phone.author.to_string();
+    bank.ok(
+        "/v1/grants",
+        &json!({ "author": author, "limit_minor": 300, "expires_s": days * DAY }),
+    );
+    phone
+}
+
+fn by_urgency(bank: &Api) -> Value {
+    let villages = bank.read("/v1/villages?order=urgency")["villages"].take();
+    villages.as_array().unwrap().iter().map(|it| json!([it["name"], it["status"]])).collect()
+}
+
+fn wait_for_metric(bank: &Api, sample: &str) {
+    let scrape = || String::from_utf8(bank.download("/metrics")).unwrap();
+    wait_for(sample, || scrape().contains(&format!("hundi_gateway_{sample}\n")).then_some(()));
+}
+
+#[test]
+fn villages_and_boxes_are_ranked_by_their_first_deadline() {
+    Setup::default().run(|bank, people| {
+        let shop = settle(bank, 11, 29, &json!({ "village": "Amla", "box": BOX }));
+        settle(bank, 12, 20, &json!({ "box": BOX }));
+        let phone = settle(bank, 13, 12, &json!({ "village": "Rampur" }));
+        provision(bank, 2_000);
+        let cover = json!({ "author": shop.author.to_string(), "ceiling_minor": 1_000 });
+        let terms = bank.ok("/v1/covers", &cover);
+        let amla = || bank.read("/v1/villages/Amla")["village"].take();
+        let first = amla();
+        assert_eq!((&first["reserved"], &first["boxes"]), (&json!({ "INR": 400 }), &json!([BOX])));
+        assert_eq!(first["cover_until"], terms["accept_until"]);
+        assert_eq!(first["claims_until"], terms["present_by"]);
+        assert_eq!(bank.read(&format!("/v1/villages/{BOX}"))["village"]["accounts"], 1);
+        assert_eq!(by_urgency(bank), json!([["Rampur", "ok"], [BOX, "ok"], ["Amla", "ok"]]));
+
+        // None was ever heard from.
+        advance(bank, 8 * DAY);
+        assert_eq!(by_urgency(bank), json!([["Rampur", "urgent"], [BOX, "due"], ["Amla", "due"]]));
+        assert_eq!((&amla()["silent"], &amla()["last_contact"]), (&json!(true), &Value::Null));
+        wait_for_metric(bank, r#"villages{status="urgent"} 1"#);
+        let sample =
+            format!(r#"village_deadline_seconds{{kind="claims"}} {}"#, terms["present_by"]);
+        wait_for_metric(bank, &sample);
+
+        // Cover that staff set now reaches the shop only with its mail.
+        let renewed = bank.ok("/v1/covers", &cover)["accept_until"].take();
+        let until = |village: &Value| village["cover_until"].as_u64().unwrap();
+        assert!(until(&amla()) <= until(&first) + 3_600);
+        news(&people, &shop);
+        assert_eq!((&amla()["cover_until"], &amla()["status"]), (&renewed, &json!("ok")));
+
+        // A limit that a trip has not renewed calls for no second trip.
+        advance(bank, 5 * DAY);
+        assert_eq!(by_urgency(bank)[0], json!(["Rampur", "urgent"]));
+        news(&people, &phone);
+        assert_eq!(by_urgency(bank)[2], json!(["Rampur", "ok"]));
+        assert_eq!(bank.get("/v1/villages?order=size").0, 400);
+    });
+}
+
+#[test]
+fn contact_of_a_shop_that_only_receives_counts_and_survives_a_restart() {
+    let dir = tempfile::tempdir().unwrap();
+    let home = init(&dir.path().join("bank"));
+    let contact = |bank: &Api| bank.read("/v1/villages/Amla")["village"]["last_contact"].take();
+    let mut noted = Value::Null;
+    let test = |gateway: &Running, people: Api| {
+        let (bank, shop) =
+            (&gateway.api, settle(&gateway.api, 11, 9, &json!({ "village": "Amla" })));
+        assert_eq!(contact(bank), Value::Null);
+        people.ok("/v1/account", &question(&people, &shop, ""));
+        noted = contact(bank);
+        // The job has stored the contact once its next round has begun.
+        for count in 2..4 {
+            settle(bank, count, 9, &json!({ "village": format!("V{count}") }));
+            advance(bank, 60);
+            wait_for_metric(bank, &format!(r#"villages{{status="ok"}} {count}"#));
+        }
+    };
+    Setup::default().run_in(&home, Box::new(test));
+    assert!(noted.is_u64());
+    Setup::default().run_in(&home, Box::new(|it, _| assert_eq!(contact(&it.api), noted)));
+}
+
+#[test]
+fn villages_command_lists_every_page() {
+    let parent = tempfile::tempdir().unwrap();
+    let dir = parent.path().join("bank");
+    init_bank(&dir);
+    let (_process, bank) = (spawn(&dir), connect(&dir));
+    let shown =
+        || String::from_utf8(command(&dir, &["villages"]).output().unwrap().stdout).unwrap();
+    assert!(shown().starts_with("there is no village"));
+    for number in 0..26 {
+        let opened = bank.ok("/v1/accounts", &json!({ "name": "Asha", "currency": "INR" }));
+        let path = format!("/v1/accounts/{}/village", opened["account"].as_str().unwrap());
+        bank.ok(&path, &json!({ "village": format!("आमला & {number}") }));
+    }
+    settle(&bank, 11, 9, &json!({ "box": BOX }));
+    assert_eq!(run(&dir, &["villages"])["villages"].as_array().unwrap().len(), 27);
+    let start = format!(
+        "box {BOX}: no courier is due\n  last contact  never\n  phones        1\n  \
+         reserved      4.00 INR\n  limits until  "
+    );
+    assert!(shown().starts_with(&start), "{}", shown());
 }

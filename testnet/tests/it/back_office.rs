@@ -8,6 +8,7 @@ mod operations;
 mod rails;
 mod risk;
 mod savings;
+mod villages;
 
 use crate::phones::save_screenshot;
 use hundi_gateway_runtime::keys;
