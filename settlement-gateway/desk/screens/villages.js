@@ -56,7 +56,7 @@ const along = (time) => Math.min(Math.max(((time - now()) / DAY_S + DAYS_BEFORE)
 
 /** Repeats the row's dates as a picture. @param {Summary} village */
 function timeline(village) {
-  const [today, since] = [along(now()), along(village.last_contact ?? 0)];
+  const [today, since] = [along(now()), along(village.last_contact ?? (village.status === "ok" ? now() : 0))];
   /** @param {typeof DEADLINES[number]} kind */
   const mark = (kind) => village[kind] !== null && html`<i class="mark ${kind}" style=${{ left: `${along(village[kind] ?? 0)}%` }}></i>`;
   return village.phones > 0 && html`<span class="timeline ${village.status}" aria-hidden="true">

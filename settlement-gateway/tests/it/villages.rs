@@ -235,7 +235,7 @@ fn settle(bank: &Api, seed: u8, days: u64, place: &Value) -> Person {
     let author = phone.author.to_string();
     bank.ok(
         "/v1/grants",
-        &json!({ "author": author, "limit_minor": 300, "expires_s": days * DAY }),
+        &json!({ "account": account, "author": author, "limit_minor": 300, "expires_s": days * DAY }),
     );
     phone
 }

@@ -78,8 +78,11 @@ fn cover_and_village_forms_open_with_current_terms_and_refuse_in_staff_words() {
     go(&window, &format!("devices/{author}"));
     window.sees("Shop cover").unwrap();
     let unknown = window.text().unwrap();
-    assert!(!unknown.contains("None of this") && !unknown.contains("Set cover"), "{unknown}");
+    assert!(!unknown.contains("None of this device's offline sales"), "{unknown}");
+    let offer = "return document.querySelector('a[href*=\"do/covers\"]')";
+    assert_eq!(window.run(offer).unwrap(), Value::Null);
     block(&[]).unwrap();
+    window.sees("Used by claims").unwrap();
 
     click_link(&window, "Set cover");
     window.write("#field-why", "Asked in branch").unwrap();
