@@ -51,6 +51,9 @@ fn villages_page_lists_the_most_urgent_first_and_fits_a_phone() {
             "return [...document.querySelectorAll('.villages .row')].map((it) => it.innerText)";
         assert_eq!(window.run(names).unwrap(), json!([LONG_NAME, "Box at 192.168.4.1", "Amla"]));
         assert_eq!(window.run(fits).unwrap(), true);
+        let first = window.run("return document.querySelector('main :is(h1, h2)').innerText");
+        assert_eq!(first.unwrap(), "Villages");
+        window.run("document.querySelector('.villages').scrollIntoView()").unwrap();
         save_screenshot(&window, &format!("villages-{login}"));
         click_link(&window, "Box at");
         window.sees("Every 7 days").unwrap();
