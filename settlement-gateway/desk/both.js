@@ -6,7 +6,7 @@ import { useData } from "/desk/data.js";
 import { Table } from "/desk/table.js";
 import { say } from "/desk/words.js";
 
-const FIELDS = ["phone", "email", "address", "born", "document", "main_number"];
+const FIELDS = ["member_number", "relative", "phone", "email", "address", "born", "document", "main_number"];
 
 export function Both({ stays, goes }) {
   const [one, other] = [stays, goes].map((account) => useData(account ? at(["accounts", account, "details"]) : null).data);

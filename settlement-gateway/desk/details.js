@@ -13,7 +13,7 @@ import { Sending } from "/desk/send.js";
 import { birthday } from "/desk/when.js";
 import { has, say } from "/desk/words.js";
 
-const FIELDS = ["phone", "email", "address", "born", "document", "main_number", "language", "notes"];
+const FIELDS = ["member_number", "relative", "phone", "email", "address", "born", "document", "main_number", "language", "notes"];
 
 export const useDetails = (account) => useData(at(["accounts", account, "details"]));
 

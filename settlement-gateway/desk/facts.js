@@ -57,7 +57,7 @@ function shown(name, value, { currency, owner }) {
   if (name === "value_date") return shortDay(value);
   if (name === "bank") return say("bank-number", { number: value });
   if (name === "member") return html`<${MemberName} bank=${value} isLink />`;
-  if (name === "file") return short(value);
+  if (name === "file" || name === "id") return short(value);
   if (name.endsWith("_s")) return sayMany("days", value / 86_400);
   if (typeof value === "boolean") return say(value ? "yes" : "no");
   if (has(`${name}-${value}`)) return say(`${name}-${value}`);

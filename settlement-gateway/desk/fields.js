@@ -50,6 +50,7 @@ export function valueOf(name, typed, currency, all = {}, kind = "") {
   if (name === "provider_reference" && !/^[!-~]{1,128}$/.test(typed.trim())) throw new Wrong(name, say("provider-reference-wrong"));
   // An e-mail address logs in as well.
   if (name === "phone" && !typed.trim() && all.email?.trim()) return undefined;
+  if (name === "name" && kind === "invitations-confirm") return typed.trim() || undefined;
   if (TICKS.includes(name)) return typed === true || typed === "true";
   if (CUSTOMERS.includes(name)) {
     if (!typed && kind === "rail-booking") return undefined;

@@ -34,11 +34,13 @@ export function tooShort(text) {
 }
 
 /** What tells a customer from others of the same name. */
-export const apart = ({ phone, number, details = {}, closed }) =>
-  [phone ?? details.phone ?? details.email, details.born && say("born-in", { born: birthday(details.born) }), details.address, number, closed && say("closed")].filter(Boolean).join(" · ");
+export const apart = ({ phone, number, details = {}, village, closed }) =>
+  [details.member_number && say("member-is", details), details.relative && say("relative-is", details), village, phone ?? details.phone ?? details.email, details.born && say("born-in", { born: birthday(details.born) }), details.address, number, closed && say("closed")].filter(Boolean).join(" · ");
 
 /** Digits of the number of what was moved online or by the staff; payments by phones have twice as many. */
 const MOVED = 32;
+/** The start of a payment's ID, as the desk prints it. */
+const SHORT_ID = /^([0-9a-f]{8})(?:…|\.*)$/;
 /** A slip as statements name it, or its number alone: that has a digit in it, and names have none. */
 const SLIP = /^(?:slip\s+)?(?=\S*\p{Nd})([\p{L}\p{Nd}./-]{1,31})$/iu;
 
@@ -59,7 +61,8 @@ export function useMoved(text) {
     const [minor, currency] = [parts.amount_minor, it.currency ?? parts.currency];
     return { place: ["deeds", it.id], what: say(has(`deed-${kind}`) ? `deed-${kind}` : "the-deed"), sum: minor > 0 && money(minor, currency), whom: it.name, slip: !deed && say("slip-number", parts) };
   });
-  return { isComplete, moved };
+  const [, start] = number.match(SHORT_ID) ?? [];
+  return { isComplete, moved: start && moved.length === 0 ? [{ place: ["payments", start], what: say("short-id-find") }] : moved };
 }
 
 /** A field with the customers that fit below it. `pick` gets an account; `submit` what was typed, when nobody was picked: then payments are found, too. */

@@ -24,7 +24,7 @@ export const FORMS = {
   "member-suspend": [], "member-resume": [], "members-write-off": ["amount_minor"], "settlement-confirm": [...MOVES, "statement_line"],
   "keys-end": [], "webhooks-replay": [], "webhooks-remove": [],
   grants: ["limit_minor", "cap_minor", "guarantee_minor", "expires_s", "claim_s", "credit", "bearer"], limits: ["limit_minor", "show_name"], "devices-label": ["label"], freezes: ["reason"],
-  invitations: ["name", "currency", ...INVITED], "invitations-withdraw": [], "invitations-confirm": ["digits"],
+  invitations: ["name", "currency", ...INVITED], "invitations-withdraw": [], "invitations-confirm": ["digits", "name"],
   "days-close": [], clearings: [], settle_window: ["currency", ...MOVES], receive_window: ["currency", ...MOVES], resume: ["lost"], "restore-tasks-close": [],
   staff: ["login", "name", "role"], "staff-link": [], "staff-end": [],
   holders: ["phone", "email", "tier", "same_person"], "holders-approve": ["tier"], "holders-decline": [], "holders-link": [], "holders-tier": ["tier"], "holders-end": [],

@@ -33,7 +33,9 @@ mod risk;
 mod run;
 mod sandbox;
 mod savings;
+mod search;
 mod setup;
+mod sheet_file;
 mod staff;
 mod upgrade;
 mod villages;
@@ -214,8 +216,9 @@ enum Command {
     Invite(invitations::InviteArgs),
     /// List or withdraw invitations.
     Invitations {
-        /// Withdraw the unused invitation with this name before listing.
-        #[arg(long, value_name = "NAME")]
+        /// First withdraw one invitee's unused invitations. Give a name, member number, account or
+        /// invitation ID.
+        #[arg(long, value_name = "WHOSE")]
         withdraw: Option<String>,
         #[command(flatten)]
         why: why::AuditReason,
@@ -224,12 +227,16 @@ enum Command {
     ///
     /// This enrols the phone and applies the invitation's customer name, opening deposit and
     /// offline spending limit.
-    #[command(after_help = "Example:
-  hundi-gateway confirm 482 913")]
+    #[command(after_help = "Examples:
+  hundi-gateway confirm 482 913
+  hundi-gateway confirm 482 913 --for M0012")]
     Confirm {
         /// Code shown on the phone.
         #[arg(required = true, num_args = 1..=6)]
         digits: Vec<String>,
+        /// The invitee's name, member number or account. Anybody else's digits are then refused.
+        #[arg(long = "for", value_name = "WHOM")]
+        name: Option<String>,
         #[command(flatten)]
         why: why::AuditReason,
     },
@@ -260,7 +267,7 @@ enum Command {
     Events(events::EventsArgs),
     /// Show the status of a payment or refund.
     Payment {
-        /// Payment ID, from the payer's or payee's history.
+        /// Payment ID, or its first eight characters.
         id: String,
     },
     /// Review double-spending cases.
@@ -463,7 +470,9 @@ fn with_client(home: &Home, client: &Client, command: Command) -> Result<Report,
         Command::Invitations { withdraw, why } => {
             invitations::list(&why.attach_to(client), withdraw.as_deref())
         }
-        Command::Confirm { digits, why } => invitations::confirm(&why.attach_to(client), &digits),
+        Command::Confirm { digits, name, why } => {
+            invitations::confirm(&why.attach_to(client), &digits, name)
+        }
         Command::Grant(command) => grants::execute(client, command),
         Command::Freeze { author, reason, note } => {
             grants::freeze(&why::with_reason(client, note.as_deref()), &author, reason)

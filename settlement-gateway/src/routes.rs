@@ -25,7 +25,7 @@ use hundi_gateway_payments::offline::{
 };
 use hundi_gateway_payments::payments::{
     aliases, complaints, contacts, detail, list, pay, problem_reports, receipt_codes, refunds,
-    requests, split_bills, sweep_rules,
+    requests, short_ids, split_bills, sweep_rules,
 };
 use hundi_gateway_payments::risk;
 use hundi_gateway_payments::{mandates, plugins};
@@ -79,6 +79,7 @@ pub(crate) static ADMIN_COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
         ("Payments", vec![complaints::commands(), list::commands(), requests::admin_commands()]),
         ("Payments", vec![holds::commands(), kill_switches::commands()]),
         ("Payments", vec![detail::commands(), detail::admin_commands(), refunds::admin_commands()]),
+        ("Payments", vec![short_ids::commands()]),
         ("Orders", vec![orders::admin_commands()]),
         ("External payments", vec![external::admin_commands(), plugins::commands()]),
         ("Interbank", vec![interbank::commands()]),

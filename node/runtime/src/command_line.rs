@@ -19,7 +19,7 @@ use std::io::{ErrorKind, IsTerminal, Write};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use textwrap::core::display_width;
+pub use textwrap::core::display_width;
 use textwrap::{Options, WordSplitter, fill};
 
 /// The version and build, as `--version` prints them.

@@ -1,6 +1,7 @@
 //! Village names. Nodes with the same name replicate each other's records by radio, whichever bank
 //! they belong to, so equivalent spellings must map to the same ID.
 
+use hundi_service::pasted::is_invisible;
 use std::fmt;
 use std::str::FromStr;
 use thiserror::Error;
@@ -38,10 +39,8 @@ impl FromStr for VillageName {
 
     /// Collapses white space, and removes invisible characters that often come with pasted text.
     fn from_str(text: &str) -> Result<Self, VillageNameError> {
-        let is_mark = |it| {
-            matches!(it, '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}')
-                || matches!(it, '\u{ad}' | '\u{2060}'..='\u{2069}' | '\u{feff}')
-        };
+        // Indian scripts need the joiners.
+        let is_mark = |it| is_invisible(it) && !matches!(it, '\u{200c}' | '\u{200d}');
         let name = text.replace(is_mark, "").split_whitespace().collect::<Vec<_>>().join(" ");
         let is_valid = name.chars().count() <= CHARS_MAX
             && name.contains(char::is_alphanumeric)

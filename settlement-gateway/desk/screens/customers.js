@@ -17,6 +17,11 @@ export function Customers({ place }) {
   const { moved } = useMoved(search ?? "");
   const columns = [
     { name: say("field-name"), kind: "main", show: (it) => it.name },
+    ...[
+      { name: say("field-member_number"), show: (it) => it.details?.member_number },
+      { name: say("field-relative"), show: (it) => it.details?.relative },
+      { name: say("field-village"), show: (it) => it.village },
+    ].filter(({ show }) => asked.data?.accounts.some(show)),
     { name: say("field-phone"), show: (it) => html`<span class="sum">${it.phone ?? it.details?.phone ?? it.details?.email}</span>` },
     { name: say("field-born"), show: (it) => it.details?.born && html`<span class="sum">${birthday(it.details.born)}</span>`, by: (it) => it.details?.born },
     { name: say("field-address"), kind: "wide", show: (it) => it.details?.address },

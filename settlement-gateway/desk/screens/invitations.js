@@ -28,13 +28,13 @@ export function Invitations({ me, place }) {
   const withGuests = (page) => [...page, ...guests.filter((guest) => !page.some((it) => it.id === guest.id))];
   // Who waits comes first.
   const rank = (it) => (isGuest(it) ? 0 : isOpen(it) ? 1 : 2);
-  const sorted = (all) => all.map((it, id) => ({ ...it, id })).sort((a, b) => rank(a) - rank(b) || b.expires_at - a.expires_at);
+  const sorted = (all) => [...all].sort((a, b) => rank(a) - rank(b) || b.expires_at - a.expires_at);
   const columns = [
     { name: say("field-name"), kind: "main", show: (it) => it.name },
     { name: say("field-limit_minor"), kind: "sum", show: (it) => (it.by_score ? say("by-score") : money(it.limit_minor, it.currency)) },
     { name: say("field-fund_minor"), kind: "sum", show: (it) => it.fund_minor > 0 && money(it.fund_minor, it.currency) },
     { name: say("state"), kind: "wide", show: (it) => html`<${Stage} of=${it} />` },
-    { name: say("can-do"), kind: "wide", show: (it) => isOpen(it) && html`<${Offer} kind="invitations-withdraw" name=${it.name} />` },
+    { name: say("can-do"), kind: "wide", show: (it) => isOpen(it) && html`<${Offer} kind="invitations-withdraw" name=${it.name} id=${it.id} />` },
   ];
   return html`<${Title} text=${say("screen-invitations")}><p class="buttons"><${Offer} main kind="invitations" /></p></${Title}>
     <section class="card narrow"><h2>${say("deed-invitations-confirm")}</h2><${DeedForm} kind="invitations-confirm" query=${{}} me=${me} /></section>

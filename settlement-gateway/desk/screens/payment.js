@@ -9,6 +9,7 @@ import { Do, Exact, Facts, Moment, Title, given } from "/desk/parts.js";
 import { OnPhones } from "/desk/phones.js";
 import { ExternalPayment } from "/desk/rails/payments.js";
 import { isHouse } from "/desk/rails/state.js";
+import { ShortId } from "/desk/short-id.js";
 import { Standing, isOpen, isReviewed, reviewed, standingOf, told } from "/desk/standing.js";
 import { dateOf, weekday } from "/desk/when.js";
 import { money, say } from "/desk/words.js";
@@ -20,7 +21,10 @@ const RECEIPTS_S = 7 * 86_400;
 /** Digits of a payment online; those by phones have more. */
 const ONLINE = 32;
 
-export const Payment = ({ place }) => (place.path[1]?.length === ONLINE ? html`<${Online} place=${place} />` : html`<${Signed} place=${place} />`);
+/** Digits that the desk prints of either. */
+const SHORT = 8;
+
+export const Payment = ({ place }) => html`<${{ [SHORT]: ShortId, [ONLINE]: Online }[place.path[1]?.length] ?? Signed} place=${place} />`;
 
 /** Whoever calls about a payment may dispute it: that counts against the other side. */
 const Dispute = ({ id, sides }) => html`<p class="buttons">${sides.filter(Boolean).map(({ account, name }) => html`<${Do} href=${to(["do", "accounts-dispute"], { account, payment: id })}>${say("dispute-against", { name })}</${Do}>`)}</p>`;

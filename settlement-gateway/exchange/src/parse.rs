@@ -2,7 +2,6 @@
 //!
 //! Each reader returns quotes, and `table` combines them into [`Rates`].
 
-mod cells;
 mod central_banks;
 mod date;
 mod direction;

@@ -19,6 +19,7 @@ pub mod problem_reports;
 pub mod receipt_codes;
 pub mod refunds;
 pub mod requests;
+pub mod short_ids;
 pub mod split_bills;
 pub mod sweep_rules;
 pub mod sweeps;

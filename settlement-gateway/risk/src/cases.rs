@@ -1,7 +1,7 @@
 //! Labelled training cases for scorecards, with CSV import and export.
 
 use crate::facts::{Facts, Input};
-use csv::{ReaderBuilder, StringRecord, Trim};
+use hundi_sheet::{QuoteError, Row, Table};
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
@@ -23,7 +23,7 @@ pub struct Case {
 pub enum ReadError {
     /// The header lacks a required column.
     #[error(
-        "the first line names the columns: date, label, and some of {inputs}. It lacks {0}",
+        "the header names the columns: date, label, and some of {inputs}. It lacks {0}",
         inputs = Input::ALL.map(Input::name).join(", ")
     )]
     Column(&'static str),
@@ -31,7 +31,7 @@ pub enum ReadError {
     #[error("line {line}: {column} is {text:?}, and has to be {wanted}")]
     Cell {
         /// The line number.
-        line: u64,
+        line: usize,
         /// The column name.
         column: &'static str,
         /// The first 40 characters of the cell.
@@ -41,7 +41,10 @@ pub enum ReadError {
     },
     /// The row on this line has more cells than the header.
     #[error("line {0} has more cells than the header: quote cells that contain a comma")]
-    Line(u64),
+    Line(usize),
+    /// See [`QuoteError`].
+    #[error(transparent)]
+    Quote(#[from] QuoteError),
 }
 
 /// Formats a Unix time as a UTC date, such as `2026-12-26`.
@@ -60,25 +63,20 @@ pub fn write(cases: &[Case]) -> String {
     [names].into_iter().chain(cases.iter().map(line)).collect()
 }
 
-/// Parses CSV as spreadsheets export it. Unknown columns are ignored; missing inputs take the
+/// Parses the text of [`hundi_sheet::decode`]. Unknown columns are ignored; missing inputs take the
 /// baseline customer's values.
 ///
 /// # Errors
 /// Returns the first missing column or invalid row.
 pub fn read(text: &str) -> Result<Vec<Case>, ReadError> {
-    let text = text.trim_start_matches('\u{feff}');
-    let is_before = |line: &&str| line.trim().is_empty() || line.starts_with("sep=");
-    let first = text.split(['\n', '\r']).find(|line| !is_before(line)).unwrap_or_default();
-    let between = b";\t|,".iter().max_by_key(|it| first.bytes().filter(|byte| byte == *it).count());
-    let between = between.copied().unwrap_or(b',');
-    let mut reader = ReaderBuilder::new();
-    reader.delimiter(between).has_headers(false).flexible(true).trim(Trim::All);
-    let rows = reader.from_reader(text.as_bytes()).into_records().map_while(Result::ok);
-    let mut rows = rows.filter(|row| row.iter().any(|it| !is_before(&it)));
-    let names = rows.next().unwrap_or_default();
+    let place = |row: &Row, name: &str| {
+        row.cells().position(|cell| cell.replace([' ', '-'], "_").eq_ignore_ascii_case(name))
+    };
+    let score = |row: &Row| ["date", "label"].iter().filter_map(|it| place(row, it)).count();
+    let Table { separator: between, header, rows } =
+        Table::read(text, score)?.ok_or(ReadError::Column("date"))?;
     let column = |name: &'static str| {
-        let is_it = |cell: &str| cell.replace([' ', '-'], "_").eq_ignore_ascii_case(name);
-        names.iter().position(is_it).map(|place| (name, place)).ok_or(ReadError::Column(name))
+        place(&header, name).map(|place| (name, place)).ok_or(ReadError::Column(name))
     };
     let (date, label) = (column("date")?, column("label")?);
     let inputs: Vec<_> =
@@ -86,9 +84,9 @@ pub fn read(text: &str) -> Result<Vec<Case>, ReadError> {
     if inputs.is_empty() {
         return Err(ReadError::Column("every input"));
     }
-    let case = |row: StringRecord| {
-        if row.iter().skip(names.len()).any(|it| !it.is_empty()) {
-            return Err(ReadError::Line(line(&row)));
+    let case = |row: Row| {
+        if row.cells().skip(header.width()).any(|it| !it.is_empty()) {
+            return Err(ReadError::Line(row.line));
         }
         let at = cell(&row, date, "a date with the year first, as in 2026-12-26", parse_timestamp)?;
         let mut facts = Facts::ORDINARY;
@@ -100,22 +98,18 @@ pub fn read(text: &str) -> Result<Vec<Case>, ReadError> {
         }
         Ok(Case { at, facts, is_loss: cell(&row, label, "1 for a loss, or 0", parse_label)? })
     };
-    rows.map(case).collect()
-}
-
-fn line(row: &StringRecord) -> u64 {
-    row.position().map_or(0, csv::Position::line)
+    rows.into_iter().map(case).collect()
 }
 
 fn cell<T>(
-    row: &StringRecord,
+    row: &Row,
     (column, place): (&'static str, usize),
     wanted: &'static str,
     read: impl Fn(&str) -> Option<T>,
 ) -> Result<T, ReadError> {
-    let text = row.get(place).unwrap_or_default();
+    let text = row.cell(place);
     read(text).ok_or_else(|| ReadError::Cell {
-        line: line(row),
+        line: row.line,
         column,
         text: text.chars().take(40).collect(),
         wanted,
@@ -187,7 +181,8 @@ mod tests {
             "date,day_paid,label,\n2026-12-26T05:30:00+05:30,\"1,250\",1,",
             "date,day_paid,label\n1798243200, 1 250 ,1.0",
         ] {
-            assert_eq!(read(text), Ok(vec![case]), "{text}");
+            let text = hundi_sheet::decode(text.as_bytes(), Default::default()).unwrap();
+            assert_eq!(read(&text), Ok(vec![case]), "{text}");
         }
     }
 

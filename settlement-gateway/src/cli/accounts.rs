@@ -173,6 +173,15 @@ pub(crate) enum AccountCommand {
     },
     /// List all accounts.
     List,
+    /// Find customers, in any script.
+    #[command(after_help = "Examples:
+  hundi-gateway account find Asha Rampur
+  hundi-gateway account find 98765 43210")]
+    Find {
+        /// A member, phone or account number, or words of the name, village and relative's name.
+        #[arg(required = true)]
+        text: Vec<String>,
+    },
     /// Mark two accounts as related parties.
     ///
     /// If either account's device double-spends, the bank's guarantee does not compensate the other
@@ -378,6 +387,7 @@ pub(super) fn execute(
         AccountCommand::Show { account, at: None } => {
             account_report(&get_subresource(client, &account, "")?)
         }
+        AccountCommand::Find { text } => super::search::find(client, &text.join(" ")),
         AccountCommand::List => {
             let accounts: Response<Accounts> = client.get("/v1/accounts")?;
             let mut lines = String::new();

@@ -4,6 +4,7 @@
 mod members;
 mod papers;
 mod payapp;
+mod preview;
 mod sheet;
 
 use anyhow::anyhow;
@@ -43,7 +44,7 @@ pub(crate) struct ImportArgs {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum System {
-    /// Members from a spreadsheet, with the columns `name` and `savings account`.
+    /// Members from a spreadsheet, with `name`, and `member number` or `savings account`.
     Csv,
     /// Users and balances from payapp's database.
     Payapp,

@@ -130,8 +130,10 @@ fn format_limit(of: &Invitation, currency: Currency) -> String {
 
 pub(super) fn list(client: &Client, withdraw: Option<&str>) -> Result<Report, Failure> {
     let answer: Response<Invitations> = match withdraw {
-        Some(name) => client
-            .post("/v1/invitations/withdraw", &WithdrawInvitation { name: name.to_owned() })?,
+        Some(name) => client.post(
+            "/v1/invitations/withdraw",
+            &WithdrawInvitation { name: name.to_owned(), id: None },
+        )?,
         None => client.get("/v1/invitations")?,
     };
     let now = super::clock::now(client)?;
@@ -148,11 +150,10 @@ pub(super) fn list(client: &Client, withdraw: Option<&str>) -> Result<Report, Fa
             }
         };
         let (limit, fund) = (format_limit(row, currency), show(row.fund_minor, currency));
-        shown += &format!("{}\n  {how}\n  limit {limit}, opening deposit {fund}\n", row.name);
-        if let Some(author) = &row.author {
-            let account = row.account.as_deref().unwrap_or("-");
-            shown += &format!("  account {account}\n  {author}\n");
-        }
+        let (name, id) = (&row.name, row.id.get(..8).unwrap_or_default());
+        shown += &format!("{name}\n  {how}\n  limit {limit}, opening deposit {fund}\n  ID {id}\n");
+        shown.extend(row.account.iter().map(|it| format!("  account {it}\n")));
+        shown.extend(row.author.iter().map(|it| format!("  {it}\n")));
     }
     if shown.is_empty() {
         "no invitations: create one with `invite \"Tea stall\" --limit 500`\n"
@@ -161,8 +162,12 @@ pub(super) fn list(client: &Client, withdraw: Option<&str>) -> Result<Report, Fa
     Ok(Report::answered(shown, &answer))
 }
 
-pub(super) fn confirm(client: &Client, digits: &[String]) -> Result<Report, Failure> {
-    let body = Confirm { digits: digits.concat() };
+pub(super) fn confirm(
+    client: &Client,
+    digits: &[String],
+    name: Option<String>,
+) -> Result<Report, Failure> {
+    let body = Confirm { digits: digits.concat(), name };
     let confirmed = client.post("/v1/invitations/confirm", &body);
     let invitation: Response<Invitation> = confirmed.map_err(|error| {
         with_retry_advice(error.into(), "repeat the command, which never deposits twice")

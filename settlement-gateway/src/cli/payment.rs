@@ -4,6 +4,7 @@ use super::wallet_text::wallet_refusal_text;
 use hundi_api::customer::{Payment, PaymentReviewState};
 use hundi_api::payment::{self as model, PaymentStatus, StatusReason};
 use hundi_gateway_payments::dto::payments::Payments;
+use hundi_gateway_payments::payments::short_ids::{PaymentIds, parse_start};
 use hundi_gateway_types::base::format::show_moment;
 use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_gateway_types::dto::accounts::Account;
@@ -18,7 +19,28 @@ use hundi_node::pasted;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+/// Returns the whole ID of the newest payment whose ID starts so.
+fn complete(client: &Client, start: [u8; 4]) -> Result<String, Failure> {
+    let (start, mut query) = (format!("{:08x}", u32::from_be_bytes(start)), String::new());
+    loop {
+        let PaymentIds { ids, next } = client.get(&format!("/v1/payment-ids/{start}{query}"))?;
+        let error = match (&ids[..], next) {
+            ([id], _) => return Ok(id.clone()),
+            ([], Some(next)) => {
+                query = format!("?after={next}");
+                continue;
+            }
+            ([], None) => format!("no payment whose ID starts with {start} has reached the bank"),
+            _ => format!("several IDs start with {start}: give one of {}", ids.join(", ")),
+        };
+        return Err(Failure::refused(anyhow::anyhow!(error)));
+    }
+}
+
 pub(super) fn show(client: &Client, id: &str) -> Result<Report, Failure> {
+    if let Some(start) = parse_start(id) {
+        return show(client, &complete(client, start)?);
+    }
     if let Ok(id) = pasted::parse::<PaymentId>(id) {
         return booked_report(client, &client.get(&format!("/v1/operations/{id}"))?);
     }

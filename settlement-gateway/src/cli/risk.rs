@@ -110,6 +110,8 @@ pub(crate) enum RiskCommand {
         /// Plot the evaluation to this SVG file [default: risk-model-NUMBER.svg].
         #[arg(long, value_name = "FILE")]
         plot: Option<PathBuf>,
+        #[command(flatten)]
+        encoding: super::sheet_file::EncodingArg,
     },
     /// Export the bank's history as CSV training data.
     Cases {
@@ -244,7 +246,9 @@ pub(super) fn execute(client: &Client, command: RiskCommand) -> Result<Report, F
         RiskCommand::Flag(args) => reviews::open_review(client, "flag", args),
         RiskCommand::Clear(args) => reviews::close(client, "clear", &args),
         RiskCommand::Confirm(args) => reviews::close(client, "confirm", &args),
-        RiskCommand::Train { file, plot } => models::train(client, file.as_deref(), plot),
+        RiskCommand::Train { file, plot, encoding } => {
+            models::train(client, file.as_deref(), encoding, plot)
+        }
         RiskCommand::Cases { file } => models::cases(client, &file),
         RiskCommand::Models => Ok(models::list(&client.get("/v1/risk")?)),
         RiskCommand::Compare { model } => models::compare(client, model),

@@ -47,6 +47,7 @@ mod kill;
 mod late_payments;
 mod limits;
 mod mail;
+mod members;
 mod memory;
 mod mesh;
 mod mirror;

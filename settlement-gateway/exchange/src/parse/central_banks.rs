@@ -1,13 +1,13 @@
 //! Reads the rates of Bank Negara Malaysia (BNM) and the Central Bank of Nigeria (CBN). Both price
 //! foreign currencies in their own, which their files do not name.
 
-use super::cells::{self, Row};
 use super::json::{Object, Value};
 use super::number::{self, Mark};
 use super::table::{self, Observation, Quote};
-use super::text::Text;
+use super::text::{Text, plain};
 use super::{ParseCause, ParseError, date};
 use crate::currency::Currency;
+use hundi_sheet::Row;
 
 /// The CBN's names of currencies, in lower case and without punctuation. Its history also has
 /// units of account and misspellings, which are skipped.
@@ -26,7 +26,7 @@ const CBN_NAMES: [(&str, &str); 11] = [
 ];
 
 pub(super) fn cbn_currency(name: &str) -> Option<Currency> {
-    let name = cells::plain(name);
+    let name = plain(name);
     let known = CBN_NAMES.iter().find(|(_, names)| names.split(' ').any(|it| it == name));
     Currency::find(known?.0)
 }
@@ -47,7 +47,7 @@ pub(super) fn cbn_json(entry: &Object<'_>) -> Result<Option<Observation>, ParseE
 /// Reads the CBN's export, given its columns of dates, currency names and central rates.
 pub(super) fn cbn_rows(
     text: &Text,
-    rows: &[Row<'_>],
+    rows: &[Row],
     [dates, names, rates]: [usize; 3],
     usual: Option<Mark>,
 ) -> Result<Vec<Quote>, ParseError> {
@@ -102,7 +102,7 @@ pub(super) fn bnm_json(reply: &Object<'_>, data: Value<'_>) -> Result<Vec<Quote>
 
 /// Returns whether a sheet that names no base currency is the BNM's: by its title, by the field
 /// names of its API, or by currencies that few others quote per 100.
-pub(super) fn is_from_bnm(text: &Text, header: &Row<'_>) -> bool {
+pub(super) fn is_from_bnm(text: &Text, header: &Row) -> bool {
     let has = |name: &str| header.cells().any(|cell| cell.eq_ignore_ascii_case(name));
     let mut titles = text.content.lines().take(header.line - 1);
     !has("MYR")

@@ -22,8 +22,8 @@ pub enum ParseCause {
     Empty,
     #[error("the file is larger than {} MiB; keep only the latest rates", FILE_BYTES_MAX >> 20)]
     TooLarge,
-    #[error("the file is {kind}; {fix}")]
-    FileType { kind: &'static str, fix: &'static str },
+    #[error("{0}")]
+    FileType(hundi_sheet::DecodeError),
     #[error(
         "the file is an HTML page titled {0:?}; check that the URL returns the rates, not an error or login page"
     )]

@@ -2,15 +2,15 @@
 //!
 //! Each format gives an observation's dimensions in its own way, and [`Key`] collects them.
 
-use super::cells::{self, Row};
 use super::error::excerpt;
 use super::json::{Object, Value};
 use super::number::{self, Mark};
 use super::table::{self, Observation, Quote};
-use super::text::Text;
+use super::text::{Text, plain};
 use super::xml::{self, Node};
 use super::{ParseCause, ParseError, date};
 use crate::currency::Currency;
+use hundi_sheet::Row;
 
 const FIELDS: [&str; 6] =
     ["FREQ", "CURRENCY", "CURRENCY_DENOM", "EXR_TYPE", "TIME_PERIOD", "OBS_VALUE"];
@@ -70,18 +70,18 @@ impl History {
 }
 
 /// Returns the columns of dates and rates, if this is the header of an SDMX file.
-pub(super) fn columns(header: &Row<'_>) -> Option<(usize, usize)> {
+pub(super) fn columns(header: &Row) -> Option<(usize, usize)> {
     column(header, "TIME_PERIOD").zip(column(header, "OBS_VALUE"))
 }
 
-fn column(header: &Row<'_>, field: &str) -> Option<usize> {
-    header.cells().position(|cell| cells::plain(cell) == cells::plain(field))
+fn column(header: &Row, field: &str) -> Option<usize> {
+    header.cells().position(|cell| plain(cell) == plain(field))
 }
 
 pub(super) fn read_rows(
     text: &Text,
-    header: &Row<'_>,
-    rows: &[Row<'_>],
+    header: &Row,
+    rows: &[Row],
     (dates, rates): (usize, usize),
     usual: Option<Mark>,
 ) -> Result<Vec<Quote>, ParseError> {

@@ -1,17 +1,14 @@
 //! Finds the header of a delimited file, and reads a spreadsheet with one rate in each row.
 
-use super::cells::{self, Row};
 use super::direction::{self, Direction};
 use super::error::excerpt;
 use super::number::{self, Mark};
 use super::table::{self, Quote};
-use super::text::Text;
+use super::text::{Text, plain};
 use super::{ParseCause, ParseError, central_banks, date, sdmx, wide};
 use crate::currency::Currency;
 use crate::fraction::Fraction;
-
-/// Maximum number of rows to search for the header, which allows for titles and notes above it.
-const HEADER_ROWS_MAX: usize = 100;
+use hundi_sheet::{Row, Table};
 
 // Accepted header names for each column, in lower case and without punctuation. Error messages use
 // the first name.
@@ -32,13 +29,7 @@ const UNIT: &str =
 const NOTE: &str = "note notes comment comments remark remarks source description name";
 
 pub(super) fn read(text: &Text) -> Result<Vec<Quote>, ParseError> {
-    let (delimiter, header) = find_header(text)?;
-    let mut rows: Vec<_> =
-        cells::rows(text, delimiter).filter(|row| row.line > header.line).collect();
-    // An unclosed quote swallows the rest of the file into the last row.
-    if let Some(last) = rows.last().filter(|last| last.source.matches('"').count() % 2 == 1) {
-        return Err(ParseCause::Truncated("a quoted cell is not closed").at(last.line));
-    }
+    let Table { separator, header, mut rows } = find_table(text)?;
     let series = sdmx::columns(&header);
     let dates = match series {
         Some((dates, _)) => dates,
@@ -62,7 +53,7 @@ pub(super) fn read(text: &Text) -> Result<Vec<Quote>, ParseError> {
         }
     }
     // Locales with a decimal comma do not separate cells with commas.
-    let usual = (delimiter == b',').then_some(Mark::Point);
+    let usual = (separator == b',').then_some(Mark::Point);
     match series {
         Some(columns) => sdmx::read_rows(text, &header, &rows, columns, usual),
         None if is_wide(&header) => wide::read(text, &header, &rows, dates, usual),
@@ -78,7 +69,7 @@ struct RateColumns {
     direction: Option<Direction>,
 }
 
-fn rate_columns(header: &Row<'_>) -> Result<RateColumns, ParseError> {
+fn rate_columns(header: &Row) -> Result<RateColumns, ParseError> {
     if let Some(first) = find(header, RATE)? {
         return Ok(RateColumns { first, second: None, direction: None });
     }
@@ -103,8 +94,8 @@ fn rate_columns(header: &Row<'_>) -> Result<RateColumns, ParseError> {
 
 fn read_rows(
     text: &Text,
-    header: &Row<'_>,
-    rows: &[Row<'_>],
+    header: &Row,
+    rows: &[Row],
     dates: usize,
     usual: Option<Mark>,
 ) -> Result<Vec<Quote>, ParseError> {
@@ -129,7 +120,7 @@ fn read_rows(
     if bases.is_some() && named.is_none() {
         return Err(ParseCause::MissingColumn("currency").at(header.line));
     }
-    let read_row = |row: &Row<'_>| {
+    let read_row = |row: &Row| {
         let (line, rate, next) = (row.line, row.cell(rates), row.cell(rates + 1));
         // A comma in an unquoted rate moves the rest of it into the next column.
         let next_name = header.cell(rates + 1);
@@ -205,45 +196,44 @@ fn read_pair(
     Ok(Some((from, to, None)))
 }
 
-/// Finds the header: the delimiter and first row that match the most known column names.
-fn find_header(text: &Text) -> Result<(u8, Row<'_>), ParseError> {
-    let score = |row: &Row<'_>| {
+/// Reads the table whose header matches the most known column names.
+fn find_table(text: &Text) -> Result<Table, ParseError> {
+    let score = |row: &Row| {
         let named = [DATE, BASE, CURRENCY, RATE, PAIR].map(|names| has(row, names));
         let is_table =
             (named[0] && is_wide(row)) || has_unnamed_dates(row) || sdmx::columns(row).is_some();
-        named.iter().filter(|named| **named).count() + 2 * usize::from(is_table)
+        let score = named.iter().filter(|named| **named).count() + 2 * usize::from(is_table);
+        score.saturating_sub(1)
     };
-    let rows = b",;\t|".iter().flat_map(|&byte| {
-        cells::rows(text, byte).take(HEADER_ROWS_MAX).map(move |row| (byte, row))
-    });
-    let best = rows.min_by_key(|(_, row)| std::cmp::Reverse(score(row)));
-    best.filter(|(_, row)| score(row) >= 2).ok_or_else(|| {
+    let table = Table::read(&text.content, score)
+        .map_err(|error| ParseCause::Truncated("a quoted cell is not closed").at(error.line))?;
+    table.ok_or_else(|| {
         let first = text.content.trim_start();
         ParseCause::Format(excerpt(first.lines().next().unwrap_or(first))).at(text.line_of(first))
     })
 }
 
 /// Returns whether a header has one column per currency, instead of a single rate column.
-fn is_wide(header: &Row<'_>) -> bool {
+fn is_wide(header: &Row) -> bool {
     header.cells().any(wide::is_column) && ![RATE, CURRENCY, PAIR].iter().any(|it| has(header, it))
 }
 
 /// Returns whether a header has only currencies, after a blank cell above the dates.
-fn has_unnamed_dates(header: &Row<'_>) -> bool {
+fn has_unnamed_dates(header: &Row) -> bool {
     header.cell(0).is_empty()
         && header.cells().filter(|cell| wide::is_column(cell)).count() > 1
         && !has(header, DATE)
         && !header.cells().any(|cell| number::rate(cell, Some(Mark::Point)).is_ok())
 }
 
-fn has(header: &Row<'_>, names: &str) -> bool {
+fn has(header: &Row, names: &str) -> bool {
     header.cells().any(|cell| is_named(cell, names))
 }
 
 /// Returns whether a row holds rates. Comments, footers and repeated headers have no date, currency
 /// code or series of numbers. If the sheet `has_codes` in columns of their own, a pair or a statement
 /// such as `USD 1 = NGN 1450` is only a footnote.
-fn is_data(row: &Row<'_>, dates: usize, has_codes: bool) -> bool {
+fn is_data(row: &Row, dates: usize, has_codes: bool) -> bool {
     let is_pair = |cell: &str| wide::is_column(cell) || direction::literal(cell) != cell;
     let day = row.cell(dates);
     let is_numeric = |cell: &str| cell.starts_with(|first: char| first.is_ascii_digit());
@@ -257,11 +247,11 @@ fn is_data(row: &Row<'_>, dates: usize, has_codes: bool) -> bool {
 }
 
 fn is_named(cell: &str, names: &str) -> bool {
-    let name = cells::plain(cell);
+    let name = plain(cell);
     names.split(' ').any(|known| known == name)
 }
 
-fn find(header: &Row<'_>, names: &str) -> Result<Option<usize>, ParseError> {
+fn find(header: &Row, names: &str) -> Result<Option<usize>, ParseError> {
     let mut found = header.cells().enumerate().filter(|(_, cell)| is_named(cell, names));
     match (found.next(), found.next()) {
         (Some((_, one)), Some((_, other))) => {
@@ -271,7 +261,7 @@ fn find(header: &Row<'_>, names: &str) -> Result<Option<usize>, ParseError> {
     }
 }
 
-fn require(header: &Row<'_>, names: &'static str) -> Result<usize, ParseError> {
+fn require(header: &Row, names: &'static str) -> Result<usize, ParseError> {
     let name = names.split(' ').next().unwrap_or(names);
     find(header, names)?.ok_or(ParseCause::MissingColumn(name).at(header.line))
 }

@@ -1,13 +1,13 @@
 //! Reads the latest day of a sheet with a row per day and a column per currency, such as the
 //! European Central Bank's (ECB) or Bank Negara Malaysia's.
 
-use super::cells::Row;
 use super::error::excerpt;
 use super::number::{self, Mark};
 use super::table::Quote;
 use super::text::Text;
 use super::{ParseCause, ParseError, central_banks, date, direction};
 use crate::currency::Currency;
+use hundi_sheet::Row;
 
 /// Currency columns that identify a European Central Bank file: it has published them daily since
 /// 1999, and few other sources list them all.
@@ -20,12 +20,12 @@ pub(super) fn is_column(cell: &str) -> bool {
 
 pub(super) fn read(
     text: &Text,
-    header: &Row<'_>,
-    rows: &[Row<'_>],
+    header: &Row,
+    rows: &[Row],
     dates: usize,
     usual: Option<Mark>,
 ) -> Result<Vec<Quote>, ParseError> {
-    let is_ecb = is_from_ecb(header);
+    let is_ecb = is_from_ecb(text, header);
     let is_bnm = !is_ecb && central_banks::is_from_bnm(text, header);
     if !is_ecb && !is_bnm && header.cells().any(|cell| direction::counted(cell).is_some()) {
         return Err(ParseCause::UnknownBase.at(header.line));
@@ -79,9 +79,9 @@ pub(super) fn read(
 
 /// Returns whether the columns or punctuation match the European Central Bank's. The file names no
 /// base currency, so this is the only evidence that it is the euro.
-fn is_from_ecb(header: &Row<'_>) -> bool {
+fn is_from_ecb(text: &Text, header: &Row) -> bool {
     let has = |code: &str| header.cells().any(|cell| cell.eq_ignore_ascii_case(code));
-    let punctuated =
-        header.source.starts_with("Date, USD, ") && header.source.trim_end().ends_with(',');
+    let source = text.content.lines().nth(header.line - 1).unwrap_or_default();
+    let punctuated = source.starts_with("Date, USD, ") && source.trim_end().ends_with(',');
     !has("EUR") && !has("base") && (punctuated || ECB_COLUMNS.into_iter().all(has))
 }

@@ -60,16 +60,13 @@ fn rates_are_parsed_exactly_beyond_floating_point_precision() {
 }
 
 #[test]
-fn utf16_is_read_with_and_without_a_byte_order_mark() {
+fn utf16_and_legacy_notes_are_read() {
     let file = include_str!("../samples/treasury.csv");
     for order in [u16::to_le_bytes, u16::to_be_bytes] {
-        for mark in ["", "\u{FEFF}"] {
-            assert_eq!(
-                parse(format!("{mark}{file}").encode_utf16().flat_map(order).collect::<Vec<_>>()),
-                parse(file)
-            );
-        }
+        let wide = Vec::from_iter(format!("\u{FEFF}{file}").encode_utf16().flat_map(order));
+        assert_eq!(parse(wide), parse(file));
     }
+    assert_eq!(parse([b"Tr\xE9sorerie\n", file.as_bytes()].concat()), parse(file));
 }
 
 #[test]

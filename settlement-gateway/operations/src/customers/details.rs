@@ -11,7 +11,7 @@ use hundi_gateway_service::safety::recovery_records::{self, Fact};
 use hundi_gateway_service::validate::{self, email, lines};
 use hundi_gateway_service::{Service, parse};
 use hundi_gateway_storage::db::holders::{self, Phone};
-use hundi_gateway_storage::db::{Database, customer_details, offline_consents};
+use hundi_gateway_storage::db::{Database, customer_details, member_imports, offline_consents};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::dto::change_requests::ApprovalReason;
@@ -56,6 +56,7 @@ pub fn commands() -> Vec<Command> {
 
 /// Maximum length of a single-line field such as the postal address, in characters.
 const LINE_CHARS_MAX: usize = 600;
+pub(super) const MEMBER_CHARS_MAX: usize = 64;
 const BIRTH_YEAR_MIN: i16 = 1900;
 #[rustfmt::skip]
 const MONTHS: [&str; 12] = [
@@ -88,7 +89,7 @@ async fn update_details(
 
 /// Approval policy for customer details. Changing the phone number or e-mail address needs a
 /// reviewer if it is already set or the customer has a login, because the bank uses these to
-/// contact the customer and to route payments.
+/// contact the customer and to route payments. So does any member number, by which wages are paid.
 async fn approval_policy(
     app: &Service,
     principal: &Principal,
@@ -103,8 +104,9 @@ async fn approval_policy(
     let changes = |name: &str, current: &str| {
         body[name].is_string() && (login.is_some() || !current.is_empty())
     };
-    Ok((principal.role() < Reviewer && (changes("phone", &phone) || changes("email", &email)))
-        .then_some(ApprovalReason::Role))
+    let routes_money =
+        changes("phone", &phone) || changes("email", &email) || body["member_number"].is_string();
+    Ok((principal.role() < Reviewer && routes_money).then_some(ApprovalReason::Role))
 }
 
 /// Parses a date of birth with the year first or last. Accepts a year alone, because some customers
@@ -182,6 +184,10 @@ fn normalise_details(app: &Service, typed: SetDetails) -> Result<SetDetails, Pro
             let language = Language::parse(text.trim()).ok_or_else(|| Problem::input(unknown()))?;
             Ok(language.tag().to_owned())
         })?,
+        member_number: each(typed.member_number, &|text| {
+            validate::line(text, "member number", MEMBER_CHARS_MAX)
+        })?,
+        relative: each(typed.relative, &|text| line(text, "relative's name"))?,
         notes: each(typed.notes, &|text| lines(text, "this note"))?,
     })
 }
@@ -213,6 +219,8 @@ fn store_details(
             document: or(&new.document, &current.document),
             main_number: or(&new.main_number, &current.main_number),
             language: or(&new.language, &current.language),
+            member_number: or(&new.member_number, &current.member_number),
+            relative: or(&new.relative, &current.relative),
             notes: or(&new.notes, &current.notes),
         }
     };
@@ -228,6 +236,17 @@ fn store_details(
     if login.is_some() && phone.is_empty() && email.is_empty() {
         let detail = "a phone number or e-mail address is needed to log in: keep at least one";
         return Ok(Err(Problem::conflict(detail).with_code(ErrorCode::LastLogin)));
+    }
+    let number_taken = || {
+        Problem::conflict(
+            "another customer has this member number: if they are the same person, merge them",
+        )
+    };
+    if let Some(number) = &new.member_number
+        && let Some(owner) = member_imports::find_member(db, number)?
+        && customer_details::person(db, &owner)? != person
+    {
+        return Ok(Err(number_taken()));
     }
     if !email.is_empty() && !customer_details::claim_email(db, &person, &email)? {
         let detail = "this e-mail address belongs to another customer: use a different one";
@@ -246,6 +265,11 @@ fn store_details(
         return Ok(Err(Problem::conflict(
             "another customer logs in with this phone number: if they are the same person, merge them",
         )));
+    }
+    if let Some(number) = &new.member_number
+        && !member_imports::set_member_number(db, account, number)?
+    {
+        return Ok(Err(number_taken()));
     }
     customer_details::change(db, &person, changed).map(Ok)
 }

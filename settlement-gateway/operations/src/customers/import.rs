@@ -3,8 +3,9 @@
 //! `plan` decides what each row needs, and this module does it in a fixed number of commits for each
 //! batch. The first commit stores what identifies a new member, so a rerun resumes at any later one.
 
-mod names;
+pub(crate) mod names;
 mod plan;
+mod profile;
 
 use super::invitations::{default_currency, link_base, new_link};
 use crate::dto::members::{
@@ -14,13 +15,14 @@ use crate::dto::members::{
 use data_encoding::HEXLOWER;
 use futures::{StreamExt, TryStreamExt, stream};
 use hundi_gateway_external::external::savings::links;
+use hundi_gateway_payments::offline::villages::residents;
 use hundi_gateway_service::command::{Call, Command, change};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::rbac::Principal;
 use hundi_gateway_service::{Service, audit_log, random};
 use hundi_gateway_storage::db::member_imports::{KEYS, STAGES, Stage, Writes};
 use hundi_gateway_storage::db::{
-    Invitation, InvitationId, if_migrated, invitations, notes, recoveries,
+    Invitation, InvitationId, customer_details, if_migrated, invitations, notes, recoveries,
 };
 use hundi_gateway_types::base::account_number::AccountNumber;
 use hundi_gateway_types::base::display_name::is_placeholder;
@@ -155,6 +157,8 @@ async fn run(app: &Service, batch: &MemberBatch) -> Result<MemberBatchOutcome, P
             status: plan.status,
             detail: None,
             account: is_real.then(|| AccountNumber::from_account(&plan.account).to_string()),
+            read: Some(plan.read.clone()),
+            notes: plan.changes.notes.clone(),
             keys,
             is_invited: plan.invite.is_some(),
             invitation: None,
@@ -197,14 +201,23 @@ async fn apply(app: &Service, plans: &[Plan], days: u16) -> Result<Vec<MemberInv
         links::link_all(app, &pairs).await?;
     }
 
+    let completed = complete_details(app, plans).await?;
+    let moves = plans.iter().filter_map(|it| Some((it.account, it.changes.village.clone()?)));
+    let moves = Vec::from_iter(moves);
+    let moved = moves.len();
+    residents::move_in(app, moves).await?;
+
     let (mut writes, mut invited) = (Writes::default(), Vec::new());
     let expires = now + u64::from(days) * 24 * 3600;
     for plan in plans {
         invited.extend(finish(app, plan, (now, expires), &mut writes)?);
     }
     commit(app, writes).await?;
-    if opened + pairs.len() + invited.len() > 0 {
-        let fields = json!({ "opened": opened, "linked": pairs.len(), "invited": invited.len() });
+    if opened + pairs.len() + invited.len() + completed + moved > 0 {
+        let fields = json!({
+            "opened": opened, "linked": pairs.len(), "invited": invited.len(),
+            "completed": completed, "moved": moved,
+        });
         let (entry, reason) = ((random()?, String::new()), "Import of members".to_owned());
         audit_log::record_completed(app, entry, PATH, &fields, reason).await?;
     }
@@ -216,7 +229,7 @@ async fn apply(app: &Service, plans: &[Plan], days: u16) -> Result<Vec<MemberInv
 async fn name_new_members(app: &Service, plans: &[Plan], now: u64) -> Result<(), Problem> {
     let (mut writes, mut claims) = (Writes::default(), Vec::new());
     for plan in plans.iter().filter(|it| it.is_unnamed) {
-        let details = (&*plan.phone, &*plan.new_keys);
+        let details = (&plan.changes.details, &*plan.new_keys);
         writes.name((plan.account, &plan.row), details, now).map_err(Problem::internal)?;
         claims.extend(plan.new_keys.iter().map(|key| (key.clone(), plan.account)));
     }
@@ -236,6 +249,20 @@ async fn name_new_members(app: &Service, plans: &[Plan], now: u64) -> Result<(),
     }
     commit(app, lost).await?;
     Err(Problem::conflict("another gateway is importing the same members: wait until it ends"))
+}
+
+/// Fills in the details that existing members lack. Returns the number of those members.
+async fn complete_details(app: &Service, plans: &[Plan]) -> Result<usize, Problem> {
+    let lacking = plans.iter().filter(|it| !it.is_unnamed && it.changes.has_details());
+    let lacking = Vec::from_iter(lacking.map(|it| (it.account, it.changes.details.clone())));
+    app.with_db(move |db| {
+        for (account, new) in &lacking {
+            let person = customer_details::person(db, account)?;
+            customer_details::change(db, &person, |old| profile::completed(old, new))?;
+        }
+        Ok(lacking.len())
+    })
+    .await
 }
 
 /// Adds a member's last writes, and returns the invitation among them.

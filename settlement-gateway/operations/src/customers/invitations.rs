@@ -1,6 +1,8 @@
 //! Enrolment invitations. Staff hand out a secret link, the invitee opens it on a phone, and staff
 //! confirm the six-digit code that the phone shows.
 
+mod select;
+
 use super::access::reaches_savings;
 use super::kyc_onboarding::account_from_body;
 use data_encoding::{BASE32_NOPAD, HEXLOWER};
@@ -190,19 +192,12 @@ async fn read(app: &Service, filter: InvitationFilter) -> Result<Invitations, Pr
     Ok(Invitations { invitations, next })
 }
 
-/// Revokes all unused invitations for the invitee named in the request.
+/// Revokes the unused invitations of one invitee.
 async fn withdraw(
     Call { app, .. }: Call,
     body: WithdrawInvitation,
 ) -> Result<Invitations, Problem> {
-    let (name, at) = (validate::name(&body.name)?, app.clock.now());
-    let stored = app.with_db(|db| db.invitations()).await?;
-    let open = |it: &&Invitation| it.name == name && it.guest.is_none() && it.expires > at;
-    let open: Vec<InvitationId> = stored.iter().filter(open).map(|it| it.id).collect();
-    if open.is_empty() {
-        let detail = format!("no open invitation for {name}: `invitations` lists them all");
-        return Err(Problem::not_found(detail));
-    }
+    let (open, at) = (select::unused(&app, &body).await?, app.clock.now());
     let withdrawn = move |db: &dyn Database| open.iter().try_for_each(|id| db.withdraw(id, at));
     app.with_db(withdrawn).await?;
     read(&app, InvitationFilter::default()).await
@@ -235,8 +230,8 @@ async fn preview_confirmation(
     Call { app, .. }: Call,
     body: Confirm,
 ) -> Result<Vec<Effect>, Problem> {
-    let (typed, mut all) = (plain_digits(&body.digits), Vec::new());
-    for it in app.with_db(move |db| invitations::with_digits(db, &typed)).await? {
+    let mut all = Vec::new();
+    for it in select::by_code(&app, plain_digits(&body.digits), body.name.as_deref()).await? {
         let Some(guest) = it.guest.as_ref().filter(|_| it.confirmed.is_none()) else { continue };
         let device = AuthorId { bank: app.number, key: guest.author };
         all.push(EffectKind::Access.of(device, it.customer(), it.currency, 0));
@@ -248,8 +243,7 @@ async fn preview_confirmation(
 /// Confirms an invitation by the six-digit code on the invitee's phone, then posts its initial
 /// deposit and sets the phone's offline spending limit. Idempotent.
 async fn confirm(Call { app, by, .. }: Call, body: Confirm) -> Result<InvitationResponse, Problem> {
-    let typed = plain_digits(&body.digits);
-    let stored = app.with_db(move |db| invitations::with_digits(db, &typed)).await?;
+    let stored = select::by_code(&app, plain_digits(&body.digits), body.name.as_deref()).await?;
     let (waiting, done): (Vec<_>, Vec<_>) = stored.iter().partition(|it| it.confirmed.is_none());
     let (invitation, guest) = match (waiting.as_slice(), done.first()) {
         ([invitation @ Invitation { guest: Some(guest), .. }], _) => (*invitation, guest),
@@ -262,7 +256,7 @@ async fn confirm(Call { app, by, .. }: Call, body: Confirm) -> Result<Invitation
         }
         _ => {
             return Err(Problem::conflict(
-                "two phones show the same digits: issue a new invitation for one of them",
+                "two phones show the same digits: also give the member number or account",
             ));
         }
     };

@@ -1,5 +1,5 @@
-//! Customer search by name, account number, device ID or personal details, with optional fuzzy
-//! matching.
+//! Customer search by name, member number, account number, device ID, village or personal details,
+//! with optional fuzzy matching.
 
 use hundi_gateway_payments::accounts::manage::{add_life_cycle, devices, render};
 use hundi_gateway_service::Service;
@@ -9,7 +9,7 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::paging::{self, cut_or_not_found};
 use hundi_gateway_storage::db::customer_details::DetailsIndex;
 use hundi_gateway_storage::db::holders::{self, Phone};
-use hundi_gateway_storage::db::{if_migrated, notes};
+use hundi_gateway_storage::db::{if_migrated, member_imports, notes, villages};
 use hundi_gateway_storage::journal::{AccountRow, StoreError};
 use hundi_gateway_types::base::account_number::AccountNumber;
 use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
@@ -21,7 +21,7 @@ use hundi_journal::account::CustomerId;
 use hundi_node_runtime::api::pagination::Pagination;
 use hundi_service::pasted;
 use serde::Deserialize;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use utoipa::IntoParams;
 
@@ -34,10 +34,10 @@ pub fn commands() -> Vec<Command> {
 #[serde(deny_unknown_fields)]
 pub(crate) struct AccountFilter {
     /// Search text. Matches part of a name, account ID or device ID, or a complete phone number,
-    /// short account number, e-mail address, identity document or core banking number.
+    /// member number, short account number, e-mail address, identity document or core banking number.
     search: Option<String>,
-    /// Also return fuzzy matches, ranked last: similar names, words in the customer's details, and
-    /// partial phone or short account numbers.
+    /// Also return fuzzy matches, ranked last: similar names in any script, the village, the
+    /// relative and other words in the customer's details, and partial phone or account numbers.
     #[serde(default)]
     similar: bool,
     /// Pagination cursor: `next` from the previous page.
@@ -50,9 +50,12 @@ pub(crate) struct AccountFilter {
 /// "ada" also occurs by chance in many hexadecimal IDs.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum MatchKind {
+    Member,
     Person,
     Number,
     Similar,
+    /// The text fits only together with the village or the details.
+    Related,
 }
 
 /// Matching accounts with their IDs as text, best first, and their owners' details.
@@ -77,7 +80,7 @@ async fn list(Call { app, .. }: Call, filter: AccountFilter) -> Result<Accounts,
             None => cut_or_not_found(window, found, |(_, number, ..)| number.clone())?,
         };
         let shown = found.into_iter().map(|(by, _, customer, row)| {
-            let similar = by == MatchKind::Similar;
+            let similar = by >= MatchKind::Similar;
             (customer, Account { similar, ..render(bank, &customer, &row) })
         });
         Ok::<_, Problem>((shown.collect::<Vec<_>>(), next))
@@ -93,7 +96,15 @@ async fn list(Call { app, .. }: Call, filter: AccountFilter) -> Result<Accounts,
             let closed = customers.iter().map(|it| Ok(notes::closed(db, it)?.map(|at| (*it, at))));
             closed.filter_map(Result::transpose).collect::<Result<_, StoreError>>()?
         };
+        let mut villages = if customers.len() > DB_PAGE_ROWS {
+            villages::all_names(db)?
+        } else {
+            let names =
+                customers.iter().map(|it| Ok(villages::name_of(db, it)?.map(|name| (*it, name))));
+            names.filter_map(Result::transpose).collect::<Result<_, StoreError>>()?
+        };
         let noted = |(customer, account): (CustomerId, Account)| Account {
+            village: villages.remove(&customer),
             phone: phones.remove(&customer),
             details: details_index.get(&customer).map(|it| Details {
                 notes: String::new(),
@@ -156,7 +167,10 @@ async fn by_scan(app: &Service, search: String, similar: bool) -> Result<Matches
     // Printed numbers are grouped with spaces or dashes; strip those.
     let typed = pasted::without_dashes(&search).replace(' ', "");
     let by_device = with_device_like(app, &typed).await?;
+    let phone = Phone::parse_in_country(&search, app.state.config.phone_country);
     let found = app.with_db(move |db| {
+        let member = member_imports::find_member(db, &search)?;
+        let villages = if similar { villages::all_names(db)? } else { BTreeMap::new() };
         let holder = holders::by_phone(db, &search)?;
         let by_phone = holder.map_or(Ok(Vec::new()), |it| holders::accounts_of(db, &it.id))?;
         // A query may combine a name and digits, as in "Lakshmi 43210".
@@ -178,12 +192,26 @@ async fn by_scan(app: &Service, search: String, similar: bool) -> Result<Matches
             let is_exact = |it: &Details| {
                 let mut own = [&it.email, &it.document, &it.main_number].into_iter();
                 own.any(|own| !own.is_empty() && own.replace(' ', "").eq_ignore_ascii_case(&typed))
+                    || phone.as_ref().is_some_and(|phone| phone.as_str() == it.phone)
+            };
+            // As in "Asha Ramesh Rampur", in either script.
+            let is_related = || {
+                let village = villages.get(&customer).map_or("", String::as_str);
+                let known = format!("{} {village}", row.name);
+                let relative = details.map_or("", |it| &it.relative);
+                details.is_some_and(|it| sought.matches_literally(&searchable_text(&known, it)))
+                    || village.len() + relative.len() > 0 && {
+                        let known = format!("{known} {relative}");
+                        sought.matches_literally(&known) || sought.matches_fuzzily(&known)
+                    }
             };
             let has_digits = |part: &String| {
                 AccountNumber::from_account(&customer).digits().ends_with(&digits.concat())
                     || details.is_some_and(|it| it.phone.contains(part))
             };
-            let by = if sought.matches_literally(&row.name)
+            let by = if member == Some(customer) {
+                MatchKind::Member
+            } else if sought.matches_literally(&row.name)
                 || by_phone.contains(&customer)
                 || short == Some(AccountNumber::from_account(&customer))
                 || details.is_some_and(is_exact)
@@ -194,12 +222,11 @@ async fn by_scan(app: &Service, search: String, similar: bool) -> Result<Matches
             } else if similar
                 && ((by_part.contains(&customer) || part.as_ref().is_some_and(has_digits))
                     && is_called(&row.name)
-                    || details.is_some_and(|it| {
-                        sought.matches_literally(&searchable_text(&row.name, it))
-                    })
                     || sought.matches_fuzzily(&row.name))
             {
                 MatchKind::Similar
+            } else if similar && is_related() {
+                MatchKind::Related
             } else {
                 return None;
             };
@@ -232,8 +259,13 @@ async fn with_device_like(app: &Service, typed: &str) -> Result<BTreeSet<Custome
 /// Joins a customer's name and details into searchable text. The date of birth is also included in
 /// day-first formats.
 fn searchable_text(name: &str, details: &Details) -> String {
-    let Details { phone, email, address, born, document, main_number, .. } = details;
+    let Details {
+        phone, email, address, born, document, main_number, member_number, relative, ..
+    } = details;
     let day_first: Vec<&str> = born.rsplit('-').collect();
     let [dots, strokes] = [".", "/"].map(|between| day_first.join(between));
-    format!("{name} {phone} {email} {address} {born} {dots} {strokes} {document} {main_number}")
+    format!(
+        "{name} {phone} {email} {address} {born} {dots} {strokes} {document} {main_number} \
+         {member_number} {relative}"
+    )
 }

@@ -44,6 +44,10 @@ pub struct MemberRow {
     pub account: Option<String>,
     /// A phone number for contact.
     pub phone: Option<String>,
+    /// The village, for an account that has none.
+    pub village: Option<String>,
+    /// The name of a parent or spouse.
+    pub relative: Option<String>,
     /// Defaults to that of the savings account, or else the bank's only one.
     pub currency: Option<String>,
     /// The cell's text: an amount in major units, or `score`. Defaults to 0.
@@ -72,12 +76,37 @@ pub struct MemberOutcome {
     pub detail: Option<String>,
     /// The account number, if the account exists.
     pub account: Option<String>,
+    /// The row's values as the gateway understands them, unless it failed.
+    pub read: Option<MemberValues>,
+    /// Values that were not used, because the member already has others.
+    pub notes: Vec<String>,
     /// Rows that share one of these are the same member.
     pub keys: Vec<String>,
     /// Whether the member gets an invitation.
     pub is_invited: bool,
     /// The invitation. A later import replaces it, unless it is marked as printed.
     pub invitation: Option<MemberInvitation>,
+}
+
+/// A row's values, as they are stored. Those that it lacks are empty.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
+pub struct MemberValues {
+    /// The member's name.
+    pub name: String,
+    /// The bank's own number for the member.
+    pub member: String,
+    /// The number of the savings account.
+    pub savings: String,
+    /// The phone number, with its country code.
+    pub phone: String,
+    /// The village.
+    pub village: String,
+    /// The name of a parent or spouse.
+    pub relative: String,
+    /// The offline limit with its currency, or `score`.
+    pub offline_limit: String,
+    /// Whether counterparties see the name.
+    pub show_name: bool,
 }
 
 /// The action that an import takes for a row.
@@ -122,6 +151,8 @@ impl MemberOutcome {
             status: MemberStatus::Failed,
             detail: Some(detail),
             account: None,
+            read: None,
+            notes: Vec::new(),
             keys: Vec::new(),
             is_invited: false,
             invitation: None,

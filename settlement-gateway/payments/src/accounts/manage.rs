@@ -205,6 +205,7 @@ pub fn render(bank: &Bank, customer: &CustomerId, row: &AccountRow) -> Account {
         created_at: None,
         number: AccountNumber::from_account(customer).to_string(),
         details: None,
+        village: None,
         name: row.name.clone(),
         currency: currency.code(),
         balance_minor: held(LedgerAccount::Customer(*customer)),

@@ -5,6 +5,7 @@
 mod contacts;
 mod overview;
 mod phone;
+pub mod residents;
 
 pub use contacts::note_contact;
 pub use overview::job;

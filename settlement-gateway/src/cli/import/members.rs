@@ -1,7 +1,9 @@
 //! `import csv`: sends a spreadsheet's members to the gateway in batches, and reports on each row.
 
 use super::papers::Papers;
-use super::sheet::{self, Sheet};
+use super::preview;
+use super::sheet::{self, MemberList};
+use crate::cli::sheet_file::EncodingArg;
 use anyhow::{Context, anyhow};
 use clap::{Args, ValueEnum, value_parser};
 use hundi_gateway_operations::customers::import::{PATH, ROWS_MAX, VALID_DAYS_MAX};
@@ -12,7 +14,7 @@ use hundi_node::client::Client;
 use hundi_node::command_line::{EXIT_LACKS, EXIT_REFUSED, Failure, Report, paragraph, tell};
 use serde_json::{Value, json};
 use std::collections::HashMap;
-use std::fs::{self, File};
+use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -41,6 +43,8 @@ pub(super) struct MemberArgs {
     /// Invite nobody. A later import without this flag invites them.
     #[arg(long, conflicts_with_all = ["paper", "limit", "valid_days", "reinvite"])]
     no_invitations: bool,
+    #[command(flatten)]
+    encoding: EncodingArg,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -57,7 +61,7 @@ pub(super) fn execute(
     args: &MemberArgs,
     dry_run: bool,
 ) -> Result<Report, Failure> {
-    let read = fs::read(file).map_err(anyhow::Error::from).and_then(|it| sheet::read(&it));
+    let read = args.encoding.read(file).and_then(|it| sheet::read(&it));
     let mut sheet = read.with_context(|| file.display().to_string()).map_err(Failure::usage)?;
     for row in sheet.rows.iter_mut().filter(|it| it.offline_limit.is_none()) {
         row.offline_limit.clone_from(&args.limit);
@@ -151,19 +155,25 @@ fn about(bank: &str, row: &MemberRow, outcome: &MemberOutcome) -> String {
         outcome.account.as_ref().map(|it| format!("Account {it}")),
         row.savings.as_ref().map(ending),
         row.member.as_ref().map(|it| format!("Member {it}")),
+        row.relative.as_ref().map(|it| format!("c/o {it}")),
+        row.village.clone(),
     ];
     Vec::from_iter(parts.into_iter().flatten()).join(" · ")
 }
 
-fn report(sheet: &Sheet, rows: &[MemberOutcome], files: &[PathBuf], dry_run: bool) -> Report {
+fn report(sheet: &MemberList, rows: &[MemberOutcome], files: &[PathBuf], dry_run: bool) -> Report {
     use MemberStatus::{Existing, Failed, Linked, New};
     let count = |status| rows.iter().filter(|it| it.status == status).count();
     let [new, linked, existing, failed] = [New, Linked, Existing, Failed].map(count);
     let invited = rows.iter().filter(|it| it.is_invited).count();
-    let error =
-        |it: &MemberOutcome| Some(paragraph(&format!("Row {}: ", it.row), it.detail.as_ref()?));
-    let mut text = String::from_iter(rows.iter().filter_map(error));
-    text += if failed > 0 { "\n" } else { "" };
+    let mut text = if dry_run { preview::render(sheet, rows) } else { String::new() };
+    let remarks = rows.iter().flat_map(|it| {
+        let all = it.detail.iter().chain(&it.notes);
+        all.map(|remark| paragraph(&format!("Row {}: ", it.row), remark))
+    });
+    let remarks = String::from_iter(remarks);
+    text += &remarks;
+    text += if remarks.is_empty() { "" } else { "\n" };
     for (label, count) in [
         ("Rows", rows.len()),
         ("  New members", new),
@@ -181,6 +191,7 @@ fn report(sheet: &Sheet, rows: &[MemberOutcome], files: &[PathBuf], dry_run: boo
     if !sheet.ignored.is_empty() {
         notes.push(format!("Ignored columns: {}.", sheet.ignored.join(", ")));
     }
+    notes.extend(preview::similar_villages(rows));
     if let Some((first, last)) = files.first().zip(files.last()) {
         let more = if first == last { String::new() } else { format!(" to {}", last.display()) };
         notes.push(format!("Print and then delete {}{more}.", first.display()));
@@ -195,11 +206,13 @@ fn report(sheet: &Sheet, rows: &[MemberOutcome], files: &[PathBuf], dry_run: boo
     let row = |it: &MemberOutcome| {
         json!({
             "row": it.row, "status": it.status, "account": it.account, "detail": it.detail,
+            "read": it.read, "notes": it.notes,
         })
     };
     let json = json!({
         "dry_run": dry_run, "new": new, "linked": linked, "existing": existing, "failed": failed,
         "invited": invited, "rows": Value::from_iter(rows.iter().map(row)),
+        "columns": Value::from_iter(sheet.columns.clone()), "ignored": sheet.ignored,
         "files": Vec::from_iter(files.iter().map(|it| it.to_string_lossy())),
     });
     let report = Report::new(text, json);

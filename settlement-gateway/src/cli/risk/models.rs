@@ -1,11 +1,11 @@
 //! Risk model commands: export training data, and train, list, compare and activate scorecards.
 
+use crate::cli::sheet_file::EncodingArg;
 use anyhow::{Context, anyhow};
 use hundi_gateway_types::dto::risk::{Comparison, Model, Policy, TierComparison, UseModel};
 use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report, paragraph};
 use hundi_node::home::replace_private;
-use hundi_node::pasted::text_of;
 use hundi_risk::card::Card;
 use hundi_risk::cases::{self, date};
 use hundi_risk::facts::Input;
@@ -37,25 +37,16 @@ pub(super) fn cases(client: &Client, file: &Path) -> Result<Report, Failure> {
     ))
 }
 
-fn read(file: &Path) -> anyhow::Result<String> {
-    let bytes = std::fs::read(file)?;
-    anyhow::ensure!(
-        !bytes.starts_with(b"PK"),
-        "this is a workbook or an archive: save the table as CSV"
-    );
-    // Lossy decoding is safe: training reads only ASCII columns of the CSV file, so garbled text in
-    // other columns does not matter.
-    Ok(text_of(&bytes).unwrap_or_else(|| String::from_utf8_lossy(&bytes).into_owned()))
-}
-
 pub(super) fn train(
     client: &Client,
     file: Option<&Path>,
+    encoding: EncodingArg,
     plot: Option<PathBuf>,
 ) -> Result<Report, Failure> {
     let policy: Policy = client.get("/v1/risk")?;
     let mut all = match file {
-        Some(file) => read(file)
+        Some(file) => encoding
+            .read(file)
             .and_then(|text| Ok(cases::read(&text)?))
             .with_context(|| file.display().to_string())
             .map_err(Failure::usage)?,

@@ -188,6 +188,8 @@ fn merge_details(mut stays: Details, goes: Details) -> Details {
         (&mut stays.address, goes.address),
         (&mut stays.born, goes.born),
         (&mut stays.main_number, goes.main_number),
+        (&mut stays.member_number, goes.member_number),
+        (&mut stays.relative, goes.relative),
     ] {
         if own.is_empty() {
             *own = other;

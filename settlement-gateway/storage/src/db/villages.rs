@@ -23,7 +23,7 @@ const CONTACTS: Collection<u64> = Collection::of_work("village contact");
 
 /// Returns an account's default settings: no local relay to the bank, and the default cap on
 /// unsettled offline payments and days for which an offline spending limit is valid.
-pub(crate) fn default_settings() -> Village {
+pub fn default_settings() -> Village {
     let OfflineAllowance { payments, days } = OfflineAllowance::default();
     Village { near: None, payments, days, courier_days: Some(0), returns_next_day: false }
 }
@@ -110,6 +110,28 @@ pub fn set_name(
         let name = other.map_or_else(|| village.to_string(), |(_, name)| name);
         let id = [&bound(village, 0)[..], &account.0].concat();
         statements.push(RESIDENTS.adding(&id, Some(account.0), &name)?);
+    }
+    db.change(&statements).map(drop)
+}
+
+/// Returns the name of each account's village. Reads all of them.
+pub fn all_names(db: &dyn Database) -> Result<BTreeMap<CustomerId, String>, StoreError> {
+    let all = RESIDENTS.rest(db, &[])?.into_iter();
+    Ok(all.filter_map(|(id, name)| Some((CustomerId(*id.last_chunk()?), name))).collect())
+}
+
+/// Like [`set_name`], for many accounts in one transaction.
+pub fn set_names(db: &dyn Database, all: &[(CustomerId, VillageName)]) -> Result<(), StoreError> {
+    let (mut spellings, mut statements) = (BTreeMap::new(), Vec::new());
+    for (account, village) in all {
+        let start = bound(village, 0);
+        if !spellings.contains_key(&start) {
+            let stored = RESIDENTS.between(db, &start, &bound(village, 1), 1)?.pop();
+            spellings.insert(start.clone(), stored.map_or_else(|| village.to_string(), |it| it.1));
+        }
+        let id = [&start[..], &account.0].concat();
+        statements.push(RESIDENTS.forgetting_about(&account.0));
+        statements.push(RESIDENTS.adding(&id, Some(account.0), &spellings[&start])?);
     }
     db.change(&statements).map(drop)
 }

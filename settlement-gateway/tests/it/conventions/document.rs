@@ -30,7 +30,7 @@ const VALUES: [&str; 7] = [
      VillageDetail VillageSummary",
     "GeneralLedgerEntries RailAccount RailLine RailStatement",
     // Results of a look-up or an upload.
-    "FoundPayee OfflineSubmission",
+    "FoundPayee OfflineSubmission PaymentIds",
     // A rebuild derives its tasks, and a debt is one too.
     "RestoreTask",
     // Its `id` is that of its subject, so a `status` would be read as the subject's.

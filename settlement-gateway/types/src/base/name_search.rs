@@ -22,7 +22,7 @@ struct PhoneticWord {
     sound: String,
     /// Whether the word is in Latin script.
     is_latin: bool,
-    consonants: String,
+    outline: String,
 }
 
 impl NameQuery {
@@ -74,15 +74,15 @@ impl PhoneticWord {
             unaccented: word.to_owned(),
             sound: phonetic_key(word),
             is_latin: word.is_ascii(),
-            consonants: consonants(word),
+            outline: outline(word),
         }
     }
 
-    /// Matches across scripts by comparing consonants: लक्ष्मी matches "Lakshmi".
+    /// Matches across scripts by comparing outlines: लक्ष्मी matches "Lakshmi".
     fn matches_across_scripts(&self, other: &str) -> bool {
         self.is_latin != other.is_ascii()
-            && self.consonants.len() > 1
-            && self.consonants == consonants(other)
+            && !self.outline.is_empty()
+            && self.outline == outline(other)
     }
 
     /// Compares initial sounds, as a cheap filter before the full comparison.
@@ -149,12 +149,19 @@ fn phonetic_key(word: &str) -> String {
 }
 
 /// Returns a word's transliterated consonants for matching across scripts. Indic scripts leave most
-/// vowels unwritten, and can use one sign for both m and n.
-fn consonants(word: &str) -> String {
-    let latin = any_ascii::any_ascii(word).to_ascii_lowercase();
-    let mut letters: Vec<char> = phonetic_key(&latin).replace('n', "m").chars().collect();
+/// vowels unwritten, and can use one sign for both m and n. One consonant says too little, so a short
+/// name keeps its vowels, except an `a` after the first letter: Asha is आशा, but not उषा.
+fn outline(word: &str) -> String {
+    let sound = phonetic_key(&any_ascii::any_ascii(word).to_ascii_lowercase());
+    let mut letters: Vec<char> = sound.replace('n', "m").chars().collect();
     letters.retain(|letter| letter.is_ascii_alphabetic() && !"aeiou".contains(*letter));
     letters.dedup();
+    if letters.len() < 2 {
+        let is_written =
+            |&(at, it): &(usize, char)| it.is_ascii_alphabetic() && (at == 0 || it != 'a');
+        letters = sound.char_indices().filter(is_written).map(|it| it.1).collect();
+        letters.dedup();
+    }
     letters.into_iter().collect()
 }
 
@@ -233,6 +240,14 @@ mod tests {
             ("लक्ष्मी", "Laxmi"),
             ("Rajarajeshwari", "राजराजेश्वरी"),
             ("Sangita", "संगीता"),
+            ("Asha", "आशा पाटिल"),
+            ("आशा", "Asha Patil"),
+            ("Usha", "उषा"),
+            ("उमा", "Uma"),
+            ("Om", "ओम"),
+            ("Jaya", "जया"),
+            ("Meena", "मीना"),
+            ("Riya", "रिया"),
             ("kumar", "குமார்"),
             ("Fulan", "Phoolan"),
             ("de souza", "Maria D'Souza"),
@@ -258,6 +273,8 @@ mod tests {
             ("", "Asha"),
             ("रवि", "राम"),
             ("Ravi", "राम"),
+            ("Asha", "उषा"),
+            ("आशा", "Isha"),
         ] {
             assert!(!NameQuery::new(query).matches_fuzzily(name), "{query} {name}");
         }

@@ -154,6 +154,9 @@ pub struct Account {
     /// Personal details that distinguish customers with the same name. Only present in lists.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub details: Option<Details>,
+    /// The account's village. Only present in lists.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub village: Option<String>,
     /// The currency code, such as `INR`.
     pub currency: String,
     /// The balance, excluding funds reserved for offline payments, in minor units.

@@ -29,6 +29,12 @@ pub struct Details {
     /// The language of text alerts. Without it, they use the one in which the customer last joined.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub language: String,
+    /// The bank's own number for the member, by which imports and payouts find her.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub member_number: String,
+    /// The name of a parent or spouse, which tells namesakes apart.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub relative: String,
     /// Internal staff notes, hidden from the customer.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub notes: String,
@@ -53,6 +59,10 @@ pub struct SetDetails {
     pub main_number: Option<String>,
     /// The language of text alerts: `en` or `hi`.
     pub language: Option<String>,
+    /// The bank's own number for the member, which must be unique among customers.
+    pub member_number: Option<String>,
+    /// The name of a parent or spouse, on one line.
+    pub relative: Option<String>,
     /// Internal staff notes, which may span several lines.
     pub notes: Option<String>,
 }

@@ -110,8 +110,12 @@ pub struct Invitations {
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct WithdrawInvitation {
-    /// The invitee's name.
+    /// The invitee's name, member number or account, or the first eight digits of the invitation's
+    /// ID. It must fit only one invitee.
     pub name: String,
+    /// The invitation's ID, to choose among those that fit `name`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub id: Option<String>,
 }
 
 /// A request to confirm that the phone that accepted an invitation is the invitee's. Only then does
@@ -121,4 +125,8 @@ pub struct WithdrawInvitation {
 pub struct Confirm {
     /// The six-digit confirmation code shown on the invitee's phone. The space in it is optional.
     pub digits: String,
+    /// The invitee's name, member number or account. Required if one typing error would turn the
+    /// code into that of another waiting phone.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
 }

@@ -15,7 +15,7 @@ const TITLES: [&[&str]; 3] = [
 
 /// Ignores case, accents, punctuation, spacing and a title. Also accepts the surname first, and
 /// middle names that are missing or abbreviated.
-pub(super) fn is_same_name(one: &str, other: &str) -> bool {
+pub(crate) fn is_same_name(one: &str, other: &str) -> bool {
     let ((title, one), (other_title, other)) = (words(one), words(other));
     if one.is_empty() || title.zip(other_title).is_some_and(|(one, other)| one != other) {
         return false;

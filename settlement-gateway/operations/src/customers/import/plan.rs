@@ -2,26 +2,29 @@
 //! nothing, so a dry run is exactly this.
 
 use super::names::is_same_name;
-use crate::dto::members::{MemberBatch, MemberRow, MemberStatus, Reinvite};
+use super::profile::Changes;
+use crate::customers::details::MEMBER_CHARS_MAX;
+use crate::dto::members::{MemberBatch, MemberRow, MemberStatus, MemberValues, Reinvite};
 use hundi_gateway_external::external::savings::links;
 use hundi_gateway_payments::accounts::manage;
 use hundi_gateway_service::current_customer::find_open_account;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::{Service, random, validate};
 use hundi_gateway_storage::db::holders::Phone;
-use hundi_gateway_storage::db::member_imports::{KEYS, STAGES, Stage};
+use hundi_gateway_storage::db::member_imports::{KEYS, STAGES, Stage, member_key};
 use hundi_gateway_storage::db::{InvitationId, invitations, risk};
 use hundi_gateway_storage::journal::AccountRow;
 use hundi_gateway_types::base::account_number::AccountNumber;
+use hundi_gateway_types::base::bounds::ACCOUNT_NAME_CHARS_MAX;
 use hundi_gateway_types::base::house::is_house;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::EscrowId;
 use hundi_ledger::money::{Amount, Currency};
+use hundi_node_runtime::village::VillageName;
 use hundi_rails::CoreAccount;
-use hundi_service::money::{parse_amount, parse_currency, plain_digit};
-use hundi_service::pasted::{pasted_whole, quoted};
+use hundi_service::money::{parse_amount, parse_currency, show};
+use hundi_service::pasted::quoted;
 
-const MEMBER_CHARS_MAX: usize = 64;
 /// Spreadsheets keep this many digits of a number, and turn the rest into zeros.
 const SPREADSHEET_DIGITS: usize = 15;
 
@@ -38,7 +41,8 @@ pub(super) struct Plan {
     pub(super) row: AccountRow,
     /// Whether nothing is stored about the account yet.
     pub(super) is_unnamed: bool,
-    pub(super) phone: String,
+    pub(super) read: MemberValues,
+    pub(super) changes: Changes,
     /// The member's deduplication keys.
     pub(super) keys: Vec<String>,
     /// Those of `keys` that do not lead to the account yet.
@@ -73,7 +77,14 @@ async fn key(app: &Service, text: Option<String>) -> Result<Option<Key>, Problem
 pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Plan, Problem> {
     let (app, name) = (context.app, validate::name(&typed.name)?);
     let phone = typed.phone.as_deref().map(|it| parse_phone(app, it)).transpose()?;
-    let member = typed.member.as_deref().map(member_key).transpose()?;
+    let line = |text: &Option<String>, what, chars_max| {
+        text.as_deref().map(|it| validate::line(it, what, chars_max)).transpose()
+    };
+    let member_number = line(&typed.member, "member number", MEMBER_CHARS_MAX)?;
+    let member = member_number.as_deref().map(member_key);
+    let relative = line(&typed.relative, "relative's name", ACCOUNT_NAME_CHARS_MAX)?;
+    let village = typed.village.as_deref().map(str::parse::<VillageName>).transpose();
+    let village = village.map_err(Problem::input)?;
     let currency = typed.currency.as_deref().map(parse_currency).transpose();
     let currency = currency.map_err(Problem::input)?;
     let (savings, savings_key, owner) = match &typed.savings {
@@ -83,9 +94,8 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
             let owner = links::owner(app, &savings).await?;
             (Some(savings), Some(text), owner)
         }
-        None if typed.account.is_some() => {
-            let detail =
-                "a row with a hundi account is only linked: add its savings account number";
+        None if typed.account.is_some() && member.is_none() => {
+            let detail = "a row with a hundi account needs a savings account or member number";
             return Err(Problem::input(detail));
         }
         None if member.is_none() && phone.is_none() => {
@@ -133,7 +143,7 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
             let currency = currency.or(of_core).or(context.currency).ok_or_else(|| {
                 Problem::input("the bank has several currencies: add a currency column")
             })?;
-            (unused_id(app)?, AccountRow { name, currency }, Some(Stage::Named))
+            (unused_id(app)?, AccountRow { name: name.clone(), currency }, Some(Stage::Named))
         }
     };
     if currency.is_some_and(|it| it != row.currency) {
@@ -141,6 +151,23 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
         return Err(Problem::conflict(detail));
     }
     let (limit, is_new) = (parse_limit(typed, row.currency)?, stage == Some(Stage::Named));
+    let read = MemberValues {
+        name,
+        member: member_number.unwrap_or_default(),
+        savings: typed.savings.clone().unwrap_or_default(),
+        phone: phone.unwrap_or_default(),
+        village: village.as_ref().map(VillageName::to_string).unwrap_or_default(),
+        relative: relative.unwrap_or_default(),
+        offline_limit: limit.map_or("score".to_owned(), |it| show(it.minor(), row.currency)),
+        show_name: typed.show_name,
+    };
+    let mut changes = Changes::new(&read, village);
+    if known.is_some() {
+        changes = app.with_db(move |db| changes.against(db, &account)).await?;
+    }
+    // A number that the member's record does not show must not lead to her either.
+    let member_key = member_key
+        .filter(|it| it.account.is_some() || !changes.details.member_number.is_empty() || is_new);
     let link = savings.filter(|_| owner != Some(account));
     if let Some(savings) = &link {
         links::check(app, (account, row.currency), savings).await?;
@@ -166,7 +193,8 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
         account,
         row,
         is_unnamed: known.is_none(),
-        phone: phone.unwrap_or_default(),
+        read,
+        changes,
         new_keys: new_keys.collect(),
         keys: keys.into_iter().map(|it| it.text).collect(),
         link,
@@ -223,13 +251,6 @@ fn parse_phone(app: &Service, text: &str) -> Result<String, Problem> {
         ))
     })?;
     Ok(phone.as_str().to_owned())
-}
-
-/// Ignores leading zeros, which a spreadsheet may drop between two imports.
-fn member_key(text: &str) -> Result<String, Problem> {
-    let text = pasted_whole(&validate::line(text, "member number", MEMBER_CHARS_MAX)?);
-    let text = String::from_iter(text.to_uppercase().chars().map(plain_digit));
-    Ok(format!("member {}", text.trim_start_matches('0')))
 }
 
 fn parse_limit(typed: &MemberRow, currency: Currency) -> Result<Option<Amount>, Problem> {

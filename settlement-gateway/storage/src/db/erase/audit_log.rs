@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 const REDACTED: &str = "(erased)";
 
 /// Fields that identify a person.
-const IDENTIFYING: [&str; 9] = [
+const IDENTIFYING: [&str; 11] = [
     "name",
     "phone",
     "email",
@@ -22,6 +22,8 @@ const IDENTIFYING: [&str; 9] = [
     "document",
     "born",
     "main_number",
+    "member_number",
+    "relative",
     "core_number",
     "core_name",
 ];

@@ -1,0 +1,219 @@
+//! Members are imported and found as the bank knows them, and staff never act on a namesake.
+
+use crate::client::Api;
+use crate::command_line::{command, fails, json};
+use crate::desk::newcomers::join;
+use crate::desk::{agree, deed, member};
+use crate::events::text;
+use crate::gateway::{Setup, audited, init, open};
+use data_encoding::BASE32_NOPAD;
+use hundi_ledger::join::JoiningDevice;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+
+pub const MEMBERS: &str = "Member No,Name,Father/Husband Name,Village,Mobile\n\
+    007,Asha Patil,Ramesh,Rampur,98765 43210\n\
+    12/3,आशा पाटिल,सुरेश,सीतापुर,NA\n\
+    M9,Ravi Patil,Gopal,rampur,+91 98765 43210\n\
+    10,Usha Rao,,,९८७६५ ४३२११\n";
+
+/// Runs `test` with a new bank's directory, admin API and public listener, and then audits it.
+pub fn at_a_directory(test: impl FnOnce(&Path, &Api, Api)) {
+    let parent = tempfile::tempdir().unwrap();
+    let dir = &parent.path().join("bank");
+    Setup::default().run_in(
+        &init(dir),
+        Box::new(|gateway, public| {
+            test(dir, &gateway.api, public);
+            audited(&gateway.api);
+        }),
+    );
+}
+
+/// Writes a file beside the data directory, and returns its path.
+pub fn write(dir: &Path, name: &str, bytes: impl AsRef<[u8]>) -> String {
+    let file = dir.with_file_name(name);
+    fs::write(&file, bytes).unwrap();
+    file.to_str().unwrap().to_owned()
+}
+
+/// Imports members, and returns the report.
+pub fn import(dir: &Path, csv: &str) -> Value {
+    json(dir, &["import", "csv", &write(dir, "members.csv", csv), "--no-invitations"])
+}
+
+/// Imports members, and returns their account numbers.
+pub fn accounts(dir: &Path, csv: &str) -> Vec<String> {
+    let rows = import(dir, csv)["rows"].take();
+    rows.as_array().unwrap().iter().map(|it| text(&it["account"]).replace(' ', "")).collect()
+}
+
+#[test]
+fn member_is_found_by_number_phone_village_or_relative() {
+    at_a_directory(|dir, bank, _| {
+        import(dir, MEMBERS);
+        for (sought, expected) in [
+            ("7", &["007"][..]),
+            ("१२/३", &["12/3"]),
+            ("m9", &["M9"]),
+            ("09876543211", &["10"]),
+            ("Asha", &["007", "12/3"]),
+            ("आशा", &["12/3", "007"]),
+            ("उषा", &["10"]),
+            ("Asha Sitapur", &["12/3"]),
+            ("आशा रमेश", &["007"]),
+            ("gopal rampur", &["M9"]),
+        ] {
+            let found = json(dir, &["account", "find", sought])["accounts"].take();
+            let numbers = found.as_array().unwrap().iter();
+            let mut numbers =
+                Vec::from_iter(numbers.map(|it| text(&it["details"]["member_number"])));
+            // A digit also occurs in account IDs, which rank lower.
+            numbers.truncate(if sought == "7" { 1 } else { usize::MAX });
+            assert_eq!(numbers, expected, "{sought}");
+        }
+        let family = bank.read("/v1/accounts?search=%2B919876543210")["accounts"].take();
+        assert_eq!([&family[0]["village"], &family[1]["village"]], ["Rampur"; 2]);
+    });
+}
+
+#[test]
+fn import_sets_the_village_fills_gaps_and_names_differences() {
+    at_a_directory(|dir, bank, _| {
+        let all = accounts(dir, MEMBERS);
+        let path = |at: usize, end: &str| format!("/v1/accounts/{}/{end}", all[at]);
+        let by_hand = bank.ok(&path(3, "village"), &json!({ "village": "Rampur" }));
+        assert_eq!(bank.read(&path(0, "village")), by_hand);
+
+        let later = "member,name,village,phone\n12/3,आशा पाटिल,Rampur,98765 43212\n";
+        let notes = import(dir, later)["rows"][0]["notes"].take();
+        assert!(text(&notes[0]).starts_with("the village stays \"सीतापुर\""), "{notes}");
+        assert_eq!(bank.read(&path(1, "details"))["phone"], "+919876543212");
+        assert_eq!(bank.read(&path(1, "village"))["village"], "सीतापुर");
+    });
+}
+
+#[test]
+fn dry_run_shows_what_it_read_in_the_named_encoding() {
+    at_a_directory(|dir, bank, _| {
+        let csv = b"member;name;village;phone;caste\n1;\xC8\xE2\xE0\xED;Rampur;9876543210\n2;Uma;Rampoor\n";
+        let args = ["import", "csv", &write(dir, "members.csv", csv), "--dry-run"];
+        fails(dir, &args, 2, "--encoding");
+        let output = command(dir, &args).args(["--encoding", "windows-1251"]).output().unwrap();
+        let shown = String::from_utf8(output.stdout).unwrap();
+        let shown = Vec::from_iter(shown.split_whitespace()).join(" ");
+        for part in [
+            "\"member\" as member number",
+            "2 1 Иван Rampur +919876543210 0.00 INR",
+            "Ignored columns: \"caste\"",
+            "are two villages",
+        ] {
+            assert!(shown.contains(part), "{shown}");
+        }
+        assert_eq!(bank.read("/v1/accounts")["accounts"], json!([]));
+    });
+}
+
+#[test]
+fn member_number_set_by_staff_is_approved_unique_and_recognised() {
+    at_a_directory(|dir, bank, _| {
+        let asha = &accounts(dir, MEMBERS)[0];
+        let (_, lata) = open(bank, "Lata More", 11, 100, 1);
+        let path = format!("/v1/accounts/{lata}/details");
+        assert_eq!(bank.post(&path, &json!({ "member_number": "7" })).0, 409);
+        let number = json!({ "member_number": "55" });
+        let asked = deed(&member(bank, "meera", "support"), &path, number, "New passbook");
+        assert_eq!(asked["status"], "waits");
+        assert_eq!(agree(&member(bank, "rita", "reviewer"), &asked).1["status"], "done");
+        assert_eq!(import(dir, "member,name\n055,Lata More\n")["existing"], 1);
+
+        // A number that was replaced is free again.
+        bank.ok(&format!("/v1/accounts/{asha}/details"), &json!({ "member_number": "70" }));
+        bank.ok(&path, &json!({ "member_number": "7" }));
+        assert_eq!(bank.read("/v1/accounts?search=7")["accounts"][0]["id"], *lata);
+    });
+}
+
+#[test]
+fn withdrawal_never_ends_a_namesakes_invitation() {
+    at_a_directory(|dir, bank, _| {
+        let all = accounts(dir, "member,name\nM1,Lakshmi\nM2,Lakshmi\nM3,Lakshmi\nM4,Lakshmi\n");
+        let invite = |it| bank.ok("/v1/invitations", &json!({ "account": it, "limit_minor": 0 }));
+        let invited = Vec::from_iter(all.iter().map(invite));
+        fails(dir, &["invitations", "--withdraw", "Lakshmi"], 1, "4 people");
+        for (whose, left) in [("m1", 3), (&*all[1], 2), (&text(&invited[2]["id"])[..8], 1)] {
+            let listed = json(dir, &["invitations", "--withdraw", whose])["invitations"].take();
+            let open = listed.as_array().unwrap().iter().filter(|it| it["status"] == "open");
+            assert_eq!(open.count(), left, "{whose}");
+        }
+        let last = json!({ "name": "Lakshmi", "id": invited[3]["id"] });
+        bank.ok("/v1/invitations/withdraw", &last);
+    });
+}
+
+/// Finds two invitations and phones whose codes differ only in the last digit.
+fn near_codes(bank: &Api, public: &Api, invited: &[Value]) -> [(usize, u8); 2] {
+    let status = bank.read("/v1/status");
+    let mut seen = BTreeMap::new();
+    for seed in 1..=u8::MAX {
+        let phone = hundi_kit::staff::person(&status, seed).unwrap();
+        for (at, invitation) in invited.iter().enumerate() {
+            let secret = text(&invitation["url"]).split_once("#join=").unwrap().1;
+            let joining = JoiningDevice {
+                network: text(&status["network"]).parse().unwrap(),
+                author: phone.author,
+                sealing: phone.sealing.public(),
+                origin: public.base(),
+                invitation: BASE32_NOPAD.decode(secret.as_bytes()).unwrap().try_into().unwrap(),
+            };
+            let digits = joining.digits();
+            match seen.insert(digits[..6].to_owned(), (at, seed, digits.clone())) {
+                Some(old) if old.0 != at && old.1 != seed && old.2 != digits => {
+                    return [(old.0, old.1), (at, seed)];
+                }
+                _ => {}
+            }
+        }
+    }
+    panic!("no two codes are alike");
+}
+
+#[test]
+fn mistyped_digits_confirm_nobody_else() {
+    at_a_directory(|dir, bank, public| {
+        let invite = |it| json!({ "name": format!("Guest {it}"), "limit_minor": 0 });
+        let invited = Vec::from_iter((0..12).map(|it| bank.ok("/v1/invitations", &invite(it))));
+        let [(asha, hers), (ravi, his)] = near_codes(bank, &public, &invited)
+            .map(|(at, seed)| (format!("Guest {at}"), join(bank, &public, &invited[at], seed).2));
+        fails(dir, &["confirm", &his], 1, "almost the same digits");
+        fails(dir, &["confirm", &his, "--for", &asha], 1, "not those of this invitee");
+        json(dir, &["confirm", &his, "--for", &ravi]);
+        // Nor does the slip pass as a retry while her phone waits.
+        fails(dir, &["confirm", &his], 1, "almost the same digits");
+        assert_eq!(json(dir, &["confirm", &hers])["name"], *asha);
+        assert_eq!(json(dir, &["confirm", &his])["name"], *ravi);
+    });
+}
+
+#[test]
+fn payment_is_found_by_its_first_eight_characters() {
+    at_a_directory(|dir, bank, _| {
+        let (mut asha, from) = open(bank, "Asha", 11, 10_000, 1_000);
+        let (ravi, to) = open(bank, "Ravi", 12, 100, 1);
+        let offline = bank.submit(&[asha.pay(&ravi, 300).item]).remove(0);
+        let reference = "ab".repeat(16);
+        let transfer = json!({
+            "kind": "transfer", "account": from, "to": to, "amount_minor": 5, "reference": reference,
+        });
+        bank.ok("/v1/operations", &transfer);
+        for id in [text(&offline["id"]), &reference] {
+            let found = bank.read(&format!("/v1/payment-ids/{}", id[..8].to_uppercase()));
+            assert_eq!(found, json!({ "ids": [id] }));
+            assert_eq!(json(dir, &["payment", &format!("{}…", &id[..8])])["id"], id);
+        }
+        fails(dir, &["payment", "00000000"], 1, "no payment whose ID starts with");
+        assert_eq!(bank.get("/v1/payment-ids/abab").0, 400);
+    });
+}
