@@ -24,6 +24,7 @@ import { Journal } from "/desk/screens/journal.js";
 import { Limits } from "/desk/screens/limits.js";
 import { Me } from "/desk/screens/me.js";
 import { Payment } from "/desk/screens/payment.js";
+import { Payout, Payouts } from "/desk/screens/payouts.js";
 import { Rails } from "/desk/screens/rails.js";
 import { Review } from "/desk/screens/review.js";
 import { Reviews } from "/desk/screens/reviews.js";
@@ -44,9 +45,10 @@ const SCREENS = {
   today: [Today], customers: [Customers, Customer], devices: [Device, Device], payments: [Payment, Payment], deeds: [Deeds, Deed],
   do: [Form, Form], reviews: [Reviews, Review], books: [Books, Books], invitations: [Invitations], applications: [Applications], limits: [Limits], staff: [Staff], me: [Me],
   tills: [Tills, Till], journal: [Journal], calls: [Calls], figures: [Figures], switches: [Switches], rules: [Rules], programs: [Programs], vouchers: [Vouchers, Sheet],
+  payouts: [Payouts, Payout],
   rails: [Rails], external: [Rails, ExternalPayment], villages: [Villages, Village], interbank: [Interbank],
 };
-const MENU = ["today", "customers", "tills", "calls", "applications", "invitations", "limits", "villages", "vouchers", "reviews", "rails", "interbank", "deeds", "journal", "books", "figures", "rules", "switches"];
+const MENU = ["today", "customers", "tills", "calls", "applications", "invitations", "limits", "villages", "vouchers", "payouts", "reviews", "rails", "interbank", "deeds", "journal", "books", "figures", "rules", "switches"];
 /** What `hundi history` and the phones show of a payment. */
 const PAYMENT = /^(?:\s*[0-9a-f]){64}$/i;
 /** What stands on a voucher. */

@@ -13,6 +13,7 @@ import { MemberName } from "/desk/interbank/parts.js";
 import { withTotal } from "/desk/kinds.js";
 import { Customer, deviceName } from "/desk/owner.js";
 import { Exact, Facts, Sum, short } from "/desk/parts.js";
+import { PayoutLine } from "/desk/payout-line.js";
 import { CaseLine } from "/desk/rails/cases.js";
 import { RateLines } from "/desk/rails/held-rates.js";
 import { ExternalSummary } from "/desk/rails/payments.js";
@@ -36,6 +37,7 @@ function shown(name, value, { currency, owner }) {
   if (name === "rights") return value.map((it) => say(`right-${it}`)).join(", ");
   if (name === "rates") return html`<${RateLines} rates=${value} />`;
   if (name === "signals") return signalNames(value);
+  if (name === "payout") return html`<${PayoutLine} id=${value} />`;
   if (name === "review") return html`<${Reviewed} id=${value} />`;
   if (name === "rail_case") return html`<${CaseLine} id=${value} />`;
   if (name === "entries") return html`<${DebtLines} ids=${value} />`;

@@ -5,7 +5,7 @@ import { at } from "/desk/address.js";
 /** What `POST /v1/operations` does, by its `kind`. */
 const OPERATIONS = ["withdraw", "transfer", "provision", "take_back", "pay_out", "recover", "write_off", "settle_window", "receive_window"];
 /** What the number in a path is, by the word before it. */
-const NAMED = { accounts: "account", devices: "author", cases: "author", covers: "author", days: "date", staff: "login", holders: "holder", clearings: "bank", tills: "till", keys: "program", webhooks: "webhook", reviews: "review", vouchers: "sheet", holds: "hold", rails: "rail", plugins: "plugin", "restore-tasks": "task" };
+const NAMED = { accounts: "account", devices: "author", cases: "author", covers: "author", days: "date", staff: "login", holders: "holder", clearings: "bank", tills: "till", keys: "program", webhooks: "webhook", reviews: "review", vouchers: "sheet", payouts: "payout", holds: "hold", rails: "rail", plugins: "plugin", "restore-tasks": "task" };
 /** A held payment is released or refused; the gateway has the same two verbs for every review. */
 const VERDICTS = { __proto__: null, "reviews-clear": "clear", "reviews-release": "clear", "reviews-confirm": "confirm", "reviews-refuse": "confirm" };
 /** Without a sum their limit follows the score. */

@@ -24,6 +24,7 @@ mod mesh;
 mod moment;
 mod monthly_report;
 mod payment;
+mod payouts;
 mod programs;
 mod rail_cases;
 mod rails;
@@ -90,6 +91,7 @@ pub(crate) const GROUPS: &Groups = &[
         &[
             "payment",
             "operate",
+            "payouts",
             "voucher",
             "hold",
             "risk",
@@ -173,6 +175,9 @@ enum Command {
     /// Moves money out of an account, between accounts, between banks or into the guarantee pool,
     /// the bank's fund for compensating victims of double spending.
     Operate(accounts::OperateArgs),
+    /// Pay wages or subsidies from a spreadsheet.
+    #[command(subcommand)]
+    Payouts(payouts::PayoutCommand),
     /// Set or list devices' offline limits.
     ///
     /// Unlike a single grant, a limit is renewed automatically.
@@ -455,6 +460,7 @@ fn with_client(home: &Home, client: &Client, command: Command) -> Result<Report,
         Command::ApiKey(command) => programs::key(client, command),
         Command::Webhook(command) => programs::webhook(client, command),
         Command::Operate(args) => accounts::operate(client, &args),
+        Command::Payouts(command) => payouts::execute(client, command),
         Command::Village(args) => villages::execute(client, &args),
         Command::Villages => villages::list(client),
         Command::Limit(args) => limits::execute(client, &args),

@@ -15,8 +15,8 @@ pub(crate) mod write_probe;
 
 use hundi_gateway_commerce::orders;
 use hundi_gateway_external::{external, interbank};
-use hundi_gateway_operations::{events, reports, system};
 use hundi_gateway_payments::offline::villages;
+use hundi_gateway_operations::{events, payouts, reports, system};
 use hundi_gateway_payments::payments::sweeps;
 use hundi_gateway_payments::risk;
 use hundi_gateway_service::jobs::Job;
@@ -45,6 +45,7 @@ pub(crate) fn all(app: &Service, tick: Duration) -> Vec<Job> {
         system::restores::job(),
         expiry::job(),
         sweeps::job(),
+        payouts::job(),
         posting::holds::job(),
         orders::expiry::job(),
         orders::offline::watch::job(),

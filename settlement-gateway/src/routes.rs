@@ -100,6 +100,7 @@ pub(crate) static ADMIN_COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
                 mandates::staff::commands(),
             ],
         ),
+        ("Payouts", vec![hundi_gateway_operations::payouts::commands()]),
         ("Approvals", vec![change_requests::commands()]),
         (
             "Reports",

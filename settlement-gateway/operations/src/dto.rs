@@ -6,6 +6,7 @@ pub mod crashes;
 pub mod journal;
 pub mod members;
 pub mod monthly_report;
+pub mod payouts;
 pub mod restores;
 pub mod sandbox;
 pub mod upgrade;

@@ -10,5 +10,6 @@ pub mod deposits_withdrawals;
 pub mod dto;
 pub mod events;
 pub mod migrate;
+pub mod payouts;
 pub mod reports;
 pub mod system;

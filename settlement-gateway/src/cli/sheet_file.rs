@@ -19,6 +19,10 @@ pub(crate) struct EncodingArg {
 }
 
 impl EncodingArg {
+    pub(super) fn name(self) -> Option<&'static str> {
+        self.encoding.map(Encoding::name)
+    }
+
     /// Reads a file as text.
     pub(super) fn read(self, file: &Path) -> Result<String> {
         let bytes = read_bytes(file, FILE_BYTES_MAX)?;

@@ -65,6 +65,7 @@ mod patience;
 mod payapp;
 mod payment_path;
 mod payments;
+mod payouts;
 mod policy;
 mod programs;
 mod push;

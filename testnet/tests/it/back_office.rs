@@ -5,6 +5,7 @@ mod findings;
 mod interbank;
 mod late_payments;
 mod operations;
+mod payouts;
 mod rails;
 mod risk;
 mod savings;

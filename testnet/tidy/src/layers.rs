@@ -16,7 +16,7 @@ const ORDER: &[(&str, &[&str])] = &[
     ("commerce/src/", &["orders", "vouchers"]),
     ("external/src/", &["interbank", "external"]),
     ("compat/src/", &[]),
-    ("operations/src/", &["customers", "approvals", "reports", "events", "migrate", "system"]),
+    ("operations/src/", &["customers", "payouts", "approvals", "reports", "events", "migrate", "system"]),
     ("src/", &["jobs", "http", "http/admin", "http/public", "http/compat", "app", "cli", "main"]),
 ];
 

@@ -6,12 +6,19 @@ use crate::Service;
 use crate::current_customer::{Customer, find_open_account};
 use crate::error::Problem;
 use crate::safety::projection;
+use futures::{StreamExt, stream};
 use hundi_gateway_runtime::bank::handle::AskBankError;
 use hundi_gateway_storage::db::{Database, customer_details, payments, slips};
+use hundi_gateway_types::base::bounds::REQUESTS_MAX;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::base::house::is_house;
 use hundi_gateway_types::dto::customer_details::PausedBy;
 use hundi_journal::input::Input;
+
+/// Enough postings to share a commit, and few enough to leave room in the bank's queue.
+const CONCURRENT_POSTINGS: usize = REQUESTS_MAX / 4;
+/// Few enough to leave database connections to customers.
+const CONCURRENT_CHECKS: usize = 4;
 
 /// An instruction that has passed its checks.
 #[must_use]
@@ -60,6 +67,43 @@ impl Instruction {
     /// from the journal.
     pub async fn post(self, app: &Service) -> Result<PostResult, Problem> {
         self.check(app).await?.post(app).await
+    }
+
+    /// Checks and posts independent instructions, which share commits. Returns each one's refusal, if
+    /// any. Fails as a whole if an outcome is unknown, and can then be repeated.
+    pub async fn post_all(app: &Service, all: Vec<Self>) -> Result<Vec<Option<Problem>>, Problem> {
+        let checks = Vec::from_iter(all.into_iter().map(|it| it.check(app)));
+        let checked: Vec<_> = stream::iter(checks).buffered(CONCURRENT_CHECKS).collect().await;
+        let (mut refusals, mut memos, mut posts, mut places) =
+            (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        for (at, checked) in checked.into_iter().enumerate() {
+            match checked {
+                Ok(mut it) => {
+                    let memo = it.0.memo.take();
+                    places.push((at, it.0.reference, memo.as_ref().map(|(key, _)| *key)));
+                    memos.extend(memo);
+                    posts.push(it.post(app));
+                    refusals.push(None);
+                }
+                Err(problem) if problem.is_retryable() => return Err(problem),
+                Err(problem) => refusals.push(Some(problem)),
+            }
+        }
+        app.with_db(move |db| payments::save_memos(db, &memos)).await?;
+        let posted: Vec<_> = stream::iter(posts).buffered(CONCURRENT_POSTINGS).collect().await;
+        for ((at, reference, memo_key), posted) in places.into_iter().zip(posted) {
+            let Err(problem) = posted?.map_err(Problem::from) else { continue };
+            if problem.is_retryable() {
+                return Err(problem);
+            }
+            if let Some(key) = memo_key
+                && lookup::find_posted(app, reference).await?.is_none()
+            {
+                app.with_db(move |db| payments::delete_memo(db, &key)).await?;
+            }
+            refusals[at] = Some(problem);
+        }
+        Ok(refusals)
     }
 
     /// Checks for a paused payer, kill switches and a closed payee account. A retry of a posted

@@ -250,9 +250,13 @@ impl DetailsIndex {
         Ok(some)
     }
 
-    /// Returns the details of an account's owner, resolving ownership as [`person`] does.
+    /// Returns an account's owner, as [`person`] does.
+    pub fn person(&self, account: &CustomerId) -> Person {
+        *self.merged.get(&account.0).or_else(|| self.held.get(account)).unwrap_or(&account.0)
+    }
+
+    /// Returns the details of an account's owner.
     pub fn get(&self, account: &CustomerId) -> Option<&Details> {
-        let person = self.merged.get(&account.0).or_else(|| self.held.get(account));
-        self.details.get(&person.unwrap_or(&account.0)[..])
+        self.details.get(&self.person(account)[..])
     }
 }

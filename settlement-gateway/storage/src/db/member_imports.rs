@@ -14,6 +14,7 @@ use hundi_ledger::codec;
 use hundi_service::money::plain_digit;
 use hundi_service::pasted::pasted_whole;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// Accounts by what identifies their member in a file, such as a member number.
 pub const KEYS: Collection<[u8; 16]> = Collection::of("imported member");
@@ -35,6 +36,13 @@ pub fn find_member(db: &dyn Database, number: &str) -> Result<Option<CustomerId>
         return Ok(None);
     }
     Ok(KEYS.get(db, member_key(number).as_bytes())?.map(CustomerId))
+}
+
+/// Reads the accounts of all member numbers, by [`member_key`].
+pub fn all_members(db: &dyn Database) -> Result<BTreeMap<Vec<u8>, CustomerId>, StoreError> {
+    let all = KEYS.rest(db, MEMBER_PREFIX.trim_end().as_bytes())?.into_iter();
+    let members = all.filter(|(key, _)| key.starts_with(MEMBER_PREFIX.as_bytes()));
+    Ok(members.map(|(key, account)| (key, CustomerId(account))).collect())
 }
 
 /// Replaces the member numbers of an account's owner with `number`, which may be empty. Returns false

@@ -86,6 +86,11 @@ pub fn save_memo(db: &dyn Database, reference: &[u8; 16], memo: &str) -> Result<
     db.change(&[save_memo_stmt(reference, memo)]).map(drop)
 }
 
+/// Like [`save_memo`], for many memos in one transaction.
+pub fn save_memos(db: &dyn Database, all: &[([u8; 16], String)]) -> Result<(), StoreError> {
+    db.change(&Vec::from_iter(all.iter().map(|(key, memo)| save_memo_stmt(key, memo)))).map(drop)
+}
+
 pub(super) fn save_memo_stmt(reference: &[u8; 16], memo: &str) -> SqlStatement {
     (INSERT_MEMO, vec![(*reference).into(), memo.into()])
 }

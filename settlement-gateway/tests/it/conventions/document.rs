@@ -24,7 +24,7 @@ const VALUES: [&str; 7] = [
     // Settings, and catalogues of providers.
     "AirtimeService ExchangeRate Limit MemberBank PayoutBank Plugin PolicyTemplate Rail",
     // Lines of logs and statements.
-    "JournalLine MandateLogEntry PluginRun Refusal SettlementLine StatementLine ViewLine",
+    "JournalLine MandateLogEntry PayoutRow PluginRun Refusal SettlementLine StatementLine ViewLine",
     // Reports, computed on request or for a day.
     "Day FamilyDigest ModelComparison OtherBank Peer RailReconciliation Settlement ViewSummary \
      VillageDetail VillageSummary",

@@ -78,6 +78,7 @@ fn requests(path: &str, is_admin: bool, names: &Names) -> Vec<String> {
         ("minors/{id}", "minors/$MINOR"),
         ("orders/{id}", "orders/$ORDER"),
         ("payments/{id}", "payments/$PAYMENT"),
+        ("payouts/{id}", "payouts/$PAYOUT"),
         ("{day}", "today"),
         ("{view}", "combined"),
     ]

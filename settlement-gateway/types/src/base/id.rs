@@ -44,6 +44,8 @@ id_types! {
     pub OrderId;
     /// The ID of a payment link.
     pub PaymentLinkId;
+    /// The ID of a payout: one file of wages or subsidies.
+    pub PayoutId;
     /// The ID of a difference between the books and a provider's records.
     pub RailCaseId;
 }

@@ -27,7 +27,8 @@ pub enum EffectKind {
 
 /// One amount that a change moves, with its parties.
 ///
-/// A party is an account ID, the ID of another bank's device, or `bank`, `pool`, `cash` or `provider`.
+/// A party is an account ID, the ID of another bank's device, or `bank`, `pool`, `cash`, `provider` or
+/// `payees`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Effect {
     /// What happens.
@@ -60,6 +61,8 @@ pub const POOL: &str = "pool";
 pub const CASH: &str = "cash";
 /// A payment provider or member bank, as a party.
 pub const PROVIDER: &str = "provider";
+/// All members whom a payout pays, as a party.
+pub const PAYEES: &str = "payees";
 
 impl EffectKind {
     /// Builds an effect of this kind, without names.
