@@ -181,13 +181,17 @@ impl<C: Copy + PartialEq> Sheet<C> {
     /// Like [`Sheet::text`]. Turns `1.250,50` into `1250.50`, unless commas separate the cells.
     ///
     /// # Errors
-    /// See [`Sheet::text`].
+    /// Also fails if digits are lost.
     pub fn amount(&self, row: &Row, kind: C) -> Result<Option<String>, CellError> {
         let is_fraction = |it: &str| {
             matches!(it.bytes().take_while(u8::is_ascii_digit).count(), 1 | 2)
                 && !it.contains([',', '.'])
         };
-        Ok(self.text(row, kind)?.map(|text| match text.split_once(',') {
+        let text = self.text(row, kind)?;
+        if let Some(text) = text.as_deref().filter(|it| damage::is_scientific(it)) {
+            return Err(self.rewritten(kind, &format!("was rounded to {text}"), ""));
+        }
+        Ok(text.map(|text| match text.split_once(',') {
             Some((whole, rest)) if self.table.separator != b',' && is_fraction(rest) => {
                 format!("{}.{rest}", whole.replace('.', ""))
             }

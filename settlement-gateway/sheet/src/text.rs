@@ -65,15 +65,22 @@ pub enum DecodeError {
     /// The file is in another encoding.
     #[error(
         "line {line} is not {encoding}: save the file as \"CSV UTF-8\", or name its encoding, as in \
-         --encoding {example}"
+         --encoding windows-1252"
     )]
     Encoding {
         /// The first line that cannot be read, counted from 1.
         line: usize,
         /// The encoding that was tried.
         encoding: &'static str,
-        /// An encoding to try instead.
-        example: &'static str,
+    },
+    /// The file is damaged, or is UTF-16 without a byte order mark.
+    #[error(
+        "line {line} holds a NUL character: remove it or, if the file is UTF-16, name its encoding, \
+         as in --encoding utf-16le"
+    )]
+    Nul {
+        /// The line, counted from 1.
+        line: usize,
     },
 }
 
@@ -83,13 +90,12 @@ pub enum DecodeError {
 /// Fails unless the whole file is text in `encoding`, or in that of its byte order mark.
 pub fn decode(bytes: &[u8], encoding: Encoding) -> Result<String, DecodeError> {
     let (text, used, is_malformed) = convert(bytes, encoding)?;
-    let (at, example) = match text.find('\0') {
-        Some(at) => (at, "utf-16le"),
-        None if is_malformed => (text.find('\u{fffd}').unwrap_or(0), "windows-1252"),
-        None => return Ok(text),
-    };
-    let line = text[..at].matches('\n').count() + 1;
-    Err(DecodeError::Encoding { line, encoding: used.name(), example })
+    let line = |at: usize| text[..at].matches('\n').count() + 1;
+    match (text.find('\0'), text.find('\u{fffd}').filter(|_| is_malformed)) {
+        (Some(at), _) => Err(DecodeError::Nul { line: line(at) }),
+        (_, Some(at)) => Err(DecodeError::Encoding { line: line(at), encoding: used.name() }),
+        _ => Ok(text),
+    }
 }
 
 /// Like [`decode`], for a file of which only ASCII is used. Other encodings' letters become U+FFFD.

@@ -188,6 +188,7 @@ mod tests {
             ("1,250", "more cells"),
             ("-5", "not an amount"),
             ("12.345", "decimals"),
+            ("1.25E+05", "rounded"),
             ("#VALUE!", "error value"),
             ("$5", "another currency"),
             ("", "missing"),

@@ -232,6 +232,6 @@ mod tests {
     #[test]
     fn reference_never_changes() {
         let found = reference(&name_hash("Wages, January 2027"), &[7; 16]);
-        assert_eq!(PayoutId(found).to_string(), "PINNED");
+        assert_eq!(PayoutId(found).to_string(), "0c1692b1faaf096854e239c7c22332c5");
     }
 }
