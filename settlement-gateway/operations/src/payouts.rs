@@ -94,7 +94,7 @@ async fn create(Call { app, .. }: Call, body: NewPayout) -> Result<Payout, Probl
 
 async fn find(app: &Service, id: &str) -> Result<Batch, Problem> {
     let id: PayoutId = parse(id, "payout")?;
-    app.with_db(move |db| store::find(db, id)).await?.ok_or_else(|| {
+    app.with_db_at(move |db, now| store::find(db, id, now)).await?.ok_or_else(|| {
         Problem::not_found(
             "there is no such payout, or its draft has expired: check the file again",
         )

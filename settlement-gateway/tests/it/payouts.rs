@@ -132,7 +132,9 @@ fn row_that_fits_no_single_open_account_fails() {
 fn same_list_under_another_name_needs_again() {
     at_a_directory(|dir, bank, _| {
         let (csv, from) = (&crowd(dir, 2), &employer(bank, 7));
+        let waiting = pay(dir, from, csv, &["--dry-run", "--name", "January"], [2, 0, 0, 0]);
         pay(dir, from, csv, &["--total", "2"], [0, 2, 0, 0]);
+        assert_eq!(bank.read(&format!("/v1/payouts/{}", text(&waiting["id"])))["same_as"], NAME);
         let file = write(dir, "wages.csv", csv);
         let args = |name| ["payouts", "pay", &file, "--from", from, "--total", "2", "--name", name];
         fails(dir, &args("Wages Jan"), 1, "add --again");

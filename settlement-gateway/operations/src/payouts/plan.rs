@@ -2,7 +2,7 @@
 
 use super::payees::Directory;
 use super::sheet::{Content, Entry, List};
-use super::store::{self, ALIKE, APPROVED, Batch, CHUNK_ROWS, LATEST, Line, Tallies};
+use super::store::{self, APPROVED, Batch, CHUNK_ROWS, LATEST, Line, Tallies};
 use crate::dto::payouts::PayoutRowStatus::{Due, Failed, PaidBefore, Skipped};
 use crate::dto::payouts::PayoutStatus;
 use hundi_gateway_service::error::Problem;
@@ -19,8 +19,6 @@ const DAY_SECONDS: u64 = 86_400;
 /// Long enough for an approver who is away.
 const DRAFT_SECONDS: u64 = 7 * DAY_SECONDS;
 const DRY_RUN_SECONDS: u64 = 3_600;
-/// Equal lists within this time are pointed out. Weekly wages are not.
-const ALIKE_SECONDS: u64 = 6 * DAY_SECONDS;
 
 pub(super) struct Terms {
     pub(super) payer: CustomerId,
@@ -65,7 +63,7 @@ pub(super) async fn draft(app: &Service, terms: Terms, list: List) -> Result<Bat
     let (now, mut id, mut tallies) = (app.clock.now(), random()?, Tallies::default());
     id[..8].copy_from_slice(&app.clock.micros().to_be_bytes());
     lines.iter().for_each(|it| tallies.add(it.status, it.minor));
-    let mut batch = Batch {
+    let batch = Batch {
         id: PayoutId(id),
         status: PayoutStatus::Draft,
         is_dry_run,
@@ -87,11 +85,8 @@ pub(super) async fn draft(app: &Service, terms: Terms, list: List) -> Result<Bat
         ignored: list.ignored,
     };
     app.with_db(move |db| {
-        let alike = ALIKE.get(db, &batch.digest)?.map(|it| APPROVED.get(db, &it.0)).transpose()?;
-        let is_other = |it: &Batch| store::name_hash(&it.name) != hash;
-        let alike = alike.flatten().filter(|it| now < it.touched_at + ALIKE_SECONDS);
-        batch.same_as = alike.filter(is_other).map(|it| it.name);
-        store::add_draft(db, &batch, &lines).map(|()| batch)
+        store::add_draft(db, &batch, &lines)?;
+        store::with_same_as(db, batch, now)
     })
     .await
 }

@@ -16,6 +16,8 @@ use unicode_normalization::UnicodeNormalization;
 
 /// The rows in one record, which are paid between two updates of the progress.
 pub(super) const CHUNK_ROWS: usize = 500;
+/// Equal lists within this time are pointed out. Weekly wages are not.
+const ALIKE_SECONDS: u64 = 6 * 86_400;
 
 pub(super) const DRAFTS: Collection<Batch> = Collection::of_work("payout draft");
 /// An ID starts with its time, so these sort oldest first.
@@ -26,7 +28,7 @@ pub(super) const CHUNKS: Collection<Vec<Line>> = Collection::of("payout rows");
 /// The last approved payout of each name, by [`name_hash`].
 pub(super) const LATEST: Collection<PayoutId> = Collection::of("latest payout of a name");
 /// The last approved payout of each [`Batch::digest`].
-pub(super) const ALIKE: Collection<PayoutId> = Collection::of("latest payout of a list");
+const ALIKE: Collection<PayoutId> = Collection::of("latest payout of a list");
 
 /// A payout without its rows.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -163,10 +165,21 @@ impl Batch {
     }
 }
 
-pub(super) fn find(db: &dyn Database, id: PayoutId) -> Result<Option<Batch>, StoreError> {
+pub(super) fn find(db: &dyn Database, id: PayoutId, now: u64) -> Result<Option<Batch>, StoreError> {
     // In this order, an approval between the two reads hides nothing.
     let draft = DRAFTS.get(db, &id.0)?;
-    Ok(APPROVED.get(db, &id.0)?.or(draft))
+    match APPROVED.get(db, &id.0)? {
+        Some(batch) => Ok(Some(batch)),
+        None => draft.map(|it| with_same_as(db, it, now)).transpose(),
+    }
+}
+
+/// Names another payout of a draft's list, which may have started while the draft waited.
+pub(super) fn with_same_as(db: &dyn Database, draft: Batch, now: u64) -> Result<Batch, StoreError> {
+    let alike = ALIKE.get(db, &draft.digest)?.map(|it| APPROVED.get(db, &it.0)).transpose()?;
+    let recent = alike.flatten().filter(|it| now < it.touched_at + ALIKE_SECONDS);
+    let same_as = recent.map(|it| it.name).filter(|it| name_key(it) != name_key(&draft.name));
+    Ok(Batch { same_as, ..draft })
 }
 
 pub(super) fn add_draft(
