@@ -169,6 +169,7 @@ impl Work<'_> {
             Input::Hold(input) => self.decide_hold(input)?,
             Input::Note(fact) => self.note_fact(fact)?,
             Input::Refund(refund) => self.refund_transfer(refund)?,
+            Input::RefundSale(request) => self.refund_from_account(request)?,
             Input::Exchange(legs) => self.exchange(&legs)?,
             Input::Owe { receivable, cause } => self.state_receivable(&receivable, cause)?,
             Input::TakeRefusal(refusal) => _ = self.take_refusal(&refusal),

@@ -65,6 +65,8 @@ pub(crate) const ADVANCE_TERMS: u16 = 0xff10;
 pub(crate) const ADVANCE_WRITE_OFF: u16 = 0xff11;
 /// The `kind` of an advance's [loan](crate::state::advances::Loan), which the event lends or repays.
 pub(crate) const ADVANCE_LOAN: u16 = 0xff12;
+/// The `kind` of an [`AccountRefund`](crate::account_refund::AccountRefund), which the event pays.
+pub(crate) const ACCOUNT_REFUND: u16 = 0xff13;
 
 impl Fact {
     /// Whether the rules recorded this fact themselves. It is then neither exported nor projected.
@@ -87,7 +89,7 @@ impl Fact {
         self.is_derived()
             || matches!(
                 self.kind,
-                COVER | PAYOUT | FINDING | REIMBURSEMENT | RECEIVABLE..=ADVANCE_WRITE_OFF
+                COVER | PAYOUT | FINDING | REIMBURSEMENT | RECEIVABLE..=ADVANCE_WRITE_OFF | ACCOUNT_REFUND
             )
     }
 

@@ -341,4 +341,6 @@ pub enum Input {
     },
     /// Return a sale of another bank's customer that a device of this bank has refused. Idempotent.
     TakeRefusal(Box<Refusal>),
+    /// Refund an offline sale from its payee's account. Rejected if its reference is taken.
+    RefundSale(crate::account_refund::Request),
 }

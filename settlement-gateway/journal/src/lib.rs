@@ -20,6 +20,7 @@
 
 extern crate alloc;
 
+pub mod account_refund;
 pub mod advance;
 pub mod audit;
 pub mod bank;

@@ -11,6 +11,7 @@ mod since;
 
 pub use page::Page;
 
+use crate::account_refund::{self, AccountRefund};
 use crate::bank::Bank;
 use crate::books::account::{Account, CustomerId};
 use crate::books::transaction::{Key, Transaction};
@@ -102,6 +103,9 @@ impl Event {
         }
         if let Some(previous) = self.change.part().and_then(|it| it.previous) {
             tell(crate::sale::successors(&previous));
+        }
+        if let Some(refund) = AccountRefund::of(&self.change) {
+            refund.shares.iter().for_each(|(entry, _)| tell(account_refund::topic(entry)));
         }
         if let Some(archived) = ArchivedGrants::of(&self.change) {
             let topics = archived.serials().map(|it| grants::topic(&archived.author, it));

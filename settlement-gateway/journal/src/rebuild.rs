@@ -310,7 +310,7 @@ impl Rebuild<'_, '_> {
             let _taken = self.work.take_proof(&proof);
         }
         self.reopen_debts();
-        self.finish_refunds();
+        self.finish_refunds(replayed);
         self.adopt_records(records);
         self.work.resume();
         // Balances still include advances, so do not retry other pending work yet.

@@ -5,7 +5,7 @@
 //! whatever has become of the order. This module then records each entry in the order that it
 //! names, and decides whether the order is paid.
 
-pub(super) mod refunds;
+pub(crate) mod refunds;
 pub mod submit;
 pub mod terminal;
 pub mod watch;

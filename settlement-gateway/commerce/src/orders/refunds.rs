@@ -44,7 +44,7 @@ pub async fn refund_payment(call: Call, body: NewRefund) -> Result<PaymentDetail
         return refunds::refund_payment(call, body).await;
     };
     let (key, Call { app, by: me, at: id, .. }) = (call.reference_or(None)?, call);
-    let refund = offline::refunds::create(&app, &me, key, order, body).await?;
+    let refund = offline::refunds::create(&app, Some(&me), key, order, body).await?;
     let mut paid = detail::find(&app, Some(&me), &id).await?;
     paid.line.refund = Some(refund.id);
     paid.refund_id = Some(refund.refund_id);
@@ -82,9 +82,9 @@ async fn create(call: Call, body: NewOrderRefund) -> Result<Refund, Problem> {
         return Err(status_error(state.status, advice));
     }
     let Some(pot) = state.escrow() else {
-        return offline::refunds::create(&app, &me, key, state.id, body).await;
+        return offline::refunds::create(&app, Some(&me), key, state.id, body).await;
     };
-    refunds::create(&app, &me, key, PaymentId(pot.sum()), body, Some(state.id)).await
+    refunds::create(&app, Some(&me), key, PaymentId(pot.sum()), body, Some(state.id)).await
 }
 
 async fn list(

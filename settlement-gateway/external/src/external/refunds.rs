@@ -105,7 +105,7 @@ async fn refund_external(
             None => Box::pin(send_back(app, paid, instruction, refund)).await,
         }
     };
-    let refund = refunds::create_with(app, me, (key, credit), body, None, attempt).await?;
+    let refund = refunds::create_with(app, Some(me), (key, credit), body, None, attempt).await?;
     if refund.status == PaymentStatus::Failed {
         let detail = "the rail did not pay this refund, and its money is back in your account: \
             make a new refund later, or repay the payer another way";

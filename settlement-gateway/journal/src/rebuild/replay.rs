@@ -2,6 +2,7 @@
 //! and a record that conflicts with the state is reported as missing.
 
 use super::{Missing, Rebuild};
+use crate::account_refund::AccountRefund;
 use crate::books::account::{Account, CustomerId};
 use crate::books::transaction::{Key, Side, Transaction};
 use crate::debt::Receivable;
@@ -10,6 +11,7 @@ use crate::input::{Operation, OperationKind, Refund, is_part, part_of};
 use crate::payout::Payout;
 use crate::record::{Record, opening_id};
 use crate::refusal::{HandleError, OperateError};
+use crate::state::EntryStatus;
 use crate::state::event::Change;
 use crate::state::lost_sales::LostSale;
 use crate::work::transfer::leg;
@@ -66,11 +68,23 @@ impl Rebuild<'_, '_> {
             }
         }
         record.accounts().for_each(|account| self.work.open_customer(account));
-        self.post(change.clone(), transactions.clone())
+        self.post(change.clone(), transactions.clone())?;
+        if let Some(refund) = AccountRefund::of(change) {
+            self.work.mark_account_refund(&refund);
+        }
+        Some(())
     }
 
     /// Whether the change is a refund that no longer fits, because others were made after its loss.
     fn exceeds_its_payment(&self, change: &Change) -> bool {
+        if let Some(refund) = AccountRefund::of(change) {
+            return refund.shares.iter().any(|(id, share)| {
+                self.work.entry(id).is_some_and(|entry| match entry.standing {
+                    EntryStatus::Decided(outcome) if outcome != Outcome::Settled => true,
+                    _ => *share > self.work.bank.unrefunded(entry),
+                })
+            });
+        }
         let Change::RefundPosted { refund } = change else { return false };
         let Refund { transfer, part, currency, amount, .. } = *refund;
         let (kind, reference) =

@@ -3,9 +3,11 @@
 
 use super::found::{Log, RecoveredEntry};
 use super::{Missing, Rebuild};
+use crate::account_refund::AccountRefund;
 use crate::books::account::Account;
 use crate::books::transaction::{Key, Transaction};
 use crate::limits::DISCLOSURE_SECONDS;
+use crate::record::Record;
 use crate::rules::returns::unrefunded_amount;
 use crate::state::event::Change;
 use crate::state::told::is_rejection;
@@ -322,13 +324,17 @@ impl Rebuild<'_, '_> {
         }
     }
 
-    /// Links refunds to their original payments, and replays returns.
-    pub(super) fn finish_refunds(&mut self) {
+    /// Links refunds to their original payments, and replays those from the account. Then replays
+    /// returns, which give back only what is left.
+    pub(super) fn finish_refunds(&mut self, replayed: &[Record]) {
         for (refund, account) in mem::take(&mut self.refunds) {
             self.work.mark_refunded(refund);
             self.repay(&refund, account);
         }
+        let from_account = replayed.iter().filter(|it| AccountRefund::of(&it.change).is_some());
+        from_account.for_each(|record| self.replay(record));
         for id in mem::take(&mut self.returns) {
+            self.work.mark_earlier_refunds(id);
             let Some(held) = self.work.entry(&id).cloned() else { continue };
             let key = held.header.header.author.key;
             let Some(author) = self.work.state().authors.get(&key) else { continue };

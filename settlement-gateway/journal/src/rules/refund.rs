@@ -1,13 +1,20 @@
 //! Offline refunds: entries that reference an original payment. A refund either spends its author's
 //! grant like a payment, or has header amount 0 and debits the online balance once the original has
-//! settled. Refunds may be partial, never exceed the original, and go only to its payer.
+//! settled. Refunds may be partial, never exceed the original, and go only to its payer. Those
+//! [from the account](crate::account_refund) count towards the same total.
 
+use crate::account_refund::{AccountRefund, Request};
+use crate::books::account::Account;
 use crate::debt::HoldReason;
+use crate::fact::{ACCOUNT_REFUND, Fact};
 use crate::limits::REFUND_WAIT_SECONDS;
+use crate::refusal::OperateError;
 use crate::state::event::Change;
 use crate::state::{EntryContent, EntryState, EntryStatus};
 use crate::work::Work;
+use crate::work::transfer::leg;
 use alloc::vec::Vec;
+use hundi_ledger::codec;
 use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::limits::REFUNDS_PER_PAYMENT_MAX;
 use hundi_ledger::money::Amount;
@@ -44,6 +51,27 @@ impl Work<'_> {
             Check::Good if self.refund_from_balance(id) => self.mark_refunded(id),
             Check::Good => self.wait(id),
         }
+    }
+
+    /// See [`Input::RefundSale`](crate::input::Input::RefundSale).
+    pub(crate) fn refund_from_account(&mut self, request: Request) -> Result<(), OperateError> {
+        let id = request.reference;
+        if self.has_record(id) || self.operation(id).is_some() {
+            return Err(OperateError::Reference);
+        }
+        let sale = self.bank.refundable(&request.entry).ok_or(OperateError::NoTransfer)?;
+        let amount = request.amount.unwrap_or(sale.left());
+        let shares = sale.shares(amount).filter(|_| !sale.left().is_zero());
+        let shares = shares.ok_or(OperateError::Returned(sale.left()))?;
+        let ends = [sale.payee, sale.payer].map(Account::Customer);
+        let transaction = leg(id, ends, amount, sale.currency)?;
+        self.check_funds(&transaction)?;
+        let refund = AccountRefund { request, sale: sale.sale, payer: sale.payer, shares };
+        let data = codec::encode(&refund);
+        let fact = Fact { id, at_micros: self.micros(), kind: ACCOUNT_REFUND, data };
+        self.record(Change::Noted { fact }, [transaction].into());
+        self.mark_account_refund(&refund);
+        Ok(())
     }
 
     /// Like [`Self::check_refund`], but first counts the refunds that a restored bank has settled

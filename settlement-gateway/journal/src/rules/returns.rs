@@ -5,10 +5,10 @@ mod cleared;
 mod given_up;
 mod pending;
 
+use crate::account_refund::AccountRefund;
 use crate::books::account::Account;
 use crate::books::transaction::{Key, Side, Transaction};
 use crate::debt::return_id;
-use crate::past::Topic;
 use crate::state::event::Change;
 use crate::state::{EntryContent, EntryState, EntryStatus};
 use crate::work::Work;
@@ -156,37 +156,34 @@ impl Work<'_> {
 
     /// Adds a paid refund to its original's refunded total.
     pub(crate) fn mark_refunded(&mut self, refund: Hash) {
-        let Some(entry) = self.entry(&refund) else { return };
-        let Some(original) = self.original_of(&refund) else { return };
-        let Some(EntryContent::Refund { sum, .. }) = entry.opened else { return };
-        let paid = matches!(
-            entry.standing,
-            EntryStatus::Decided(Outcome::Settled) | EntryStatus::Provisional { .. }
-        );
-        let held = self.entry(&original);
-        let before = held.filter(|held| held.refunds.standing().all(|(id, _)| id != refund));
-        if let Some(before) = before.filter(|_| paid) {
-            let sum = before.refunds.total().add(sum).unwrap_or(Amount::MAX);
-            self.record(Change::Refunded { original, refund, sum }, Vec::new());
+        let sum = self.entry(&refund).filter(|it| it.is_paid()).map(EntryState::sum);
+        if let Some((original, sum)) = self.original_of(&refund).zip(sum) {
+            self.list_refund(original, refund, sum);
         }
     }
 
-    /// Counts the refunds of a payment that were re-settled while the payment itself was missing.
+    /// Counts the refunds of a payment that were paid while the payment itself was missing.
     pub(crate) fn mark_earlier_refunds(&mut self, original: Hash) {
-        // Only a recovered checkpoint can settle a refund first, and the query is costly.
-        if self.state().acknowledged.is_empty() {
-            return;
+        let earlier = self.entry(&original).map(|it| self.bank.unlisted_refunds(it));
+        for (refund, sum) in earlier.unwrap_or_default() {
+            self.list_refund(original, refund, sum);
         }
-        let Some(payer) = self.entry(&original).map(|it| it.header.header.author.key) else {
-            return;
-        };
-        let network = self.bank.network.id();
-        for event in self.bank.past.about(&network, &Topic::Payee(payer), u64::MAX, usize::MAX) {
-            if let Change::EntryOpened { entry, opened } = event.change
-                && opened.original(self.state().bank) == Some(original)
-            {
-                self.mark_refunded(entry);
-            }
+    }
+
+    /// Adds a refund from the account to the refunded totals of its sale's entries.
+    pub(crate) fn mark_account_refund(&mut self, refund: &AccountRefund) {
+        for &(entry, share) in &refund.shares {
+            self.list_refund(entry, refund.listed_id(), share);
+            // A signed refund that waits for funds may no longer fit.
+            self.decided.insert(entry);
+        }
+    }
+
+    fn list_refund(&mut self, original: Hash, refund: Hash, sum: Amount) {
+        let held = self.entry(&original);
+        if let Some(before) = held.filter(|it| it.refunds.standing().all(|(id, _)| id != refund)) {
+            let sum = before.refunds.total().add(sum).unwrap_or(Amount::MAX);
+            self.record(Change::Refunded { original, refund, sum }, Vec::new());
         }
     }
 

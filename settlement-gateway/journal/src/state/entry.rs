@@ -47,6 +47,14 @@ impl EntryState {
         }
     }
 
+    /// Whether the payee has the money, if only provisionally.
+    pub(crate) fn is_paid(&self) -> bool {
+        matches!(
+            self.standing,
+            EntryStatus::Decided(Outcome::Settled) | EntryStatus::Provisional { .. }
+        )
+    }
+
     /// Creates the state of an entry of which only the header is known.
     fn new(header: &SignedHeader, id: Hash, durable: u64) -> Self {
         Self {

@@ -2,6 +2,7 @@
 //! the bank reimburses the customer for a payment that is dated after the report.
 
 use super::payouts::Postings;
+use crate::bank::Bank;
 use crate::books::account::Account;
 use crate::books::transaction::Side;
 use crate::fact::{FINDING, REIMBURSEMENT};
@@ -38,14 +39,9 @@ impl Work<'_> {
 
     /// Takes back the reimbursement for `amount` that the payee has just returned.
     pub(crate) fn undo_reimbursement(&mut self, id: Hash, amount: Amount) {
-        if self.entry(&id).is_some_and(|entry| self.was_reimbursed(entry)) {
+        if self.entry(&id).is_some_and(|entry| self.bank.was_reimbursed(entry)) {
             self.post_reimbursement(id, amount, Side::Debit);
         }
-    }
-
-    pub(crate) fn was_reimbursed(&self, entry: &EntryState) -> bool {
-        self.state().liability.follows_loss(&entry.header.header)
-            && self.has_record(reimbursement_id(&entry.claim.id, Side::Credit))
     }
 
     /// Whether an entry follows the loss report, and pays nobody who is related to its payer.
@@ -73,6 +69,14 @@ impl Work<'_> {
         if !self.has_record(record) {
             self.record_exported((REIMBURSEMENT, Some(record)), &id, Some((currency, &postings)));
         }
+    }
+}
+
+impl Bank {
+    pub(crate) fn was_reimbursed(&self, entry: &EntryState) -> bool {
+        let record = || reimbursement_id(&entry.claim.id, Side::Credit);
+        self.state.liability.follows_loss(&entry.header.header)
+            && self.past.record(&self.network.id(), record()).is_some()
     }
 }
 

@@ -14,7 +14,7 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::posting::lookup;
 use hundi_gateway_service::safety::projection;
 use hundi_gateway_service::{Service, parse};
-use hundi_gateway_storage::db::{external, orders, remittances, sale_refunds};
+use hundi_gateway_storage::db::{external, orders, remittances};
 use hundi_gateway_types::base::house::is_house;
 use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_gateway_types::dto::bookings::StepLine;
@@ -321,7 +321,13 @@ pub(super) async fn refunds_of(app: &Service, id: Hash) -> Result<Vec<(String, u
     let signed = app.with_journal(move |journal| {
         let mut all = Vec::new();
         if let Some(entry) = past.entry(&network, &id) {
-            all.extend(entry.refunds.standing().map(|(id, sum)| (id.to_string(), sum.minor())));
+            let from_account = past.account_refunds(&network, &id);
+            let is_signed = |id: &Hash| from_account.iter().all(|it| it.listed_id() != *id);
+            let signed = entry.refunds.standing().filter(|(id, _)| is_signed(id));
+            all.extend(signed.map(|(id, sum)| (id.to_string(), sum.minor())));
+            for it in &from_account {
+                all.push((PaymentId(it.request.reference).to_string(), it.share(&id).minor()));
+            }
         } else if let Some((cleared, taken)) = Cleared::find(&past, &network, &id) {
             let returned = return_id(&id);
             let refused = past.cleared_refusal(&network, &returned).filter(|_| !is_unreturned);
@@ -338,13 +344,7 @@ pub(super) async fn refunds_of(app: &Service, id: Hash) -> Result<Vec<(String, u
         all.extend(cleared.filter_map(|it| Some((Hash(it.entry).to_string(), it.amount_minor()?))));
         let of_order = orders::offline::refunds_of(db, &id.0)?.into_iter();
         all.extend(of_order.map(|it| (PaymentId(it.reference()).to_string(), it.minor)));
-        Ok((all, sale_refunds::of_entry(db, &id.0)?))
+        Ok(all)
     });
-    let (mut all, of_lost_device) = stored.await?;
-    for refund in of_lost_device {
-        // The database can be ahead of a restored journal.
-        let posted = lookup::find_posted(app, refund.reference()).await?;
-        all.extend(posted.map(|_| (PaymentId(refund.reference()).to_string(), refund.minor)));
-    }
-    Ok(all)
+    stored.await
 }

@@ -4,7 +4,7 @@
 //! reference is derived from the payment's ID and that index. Each index is reserved for one
 //! idempotency key, so that a retry cannot refund twice.
 
-mod lost_device;
+pub mod offline_sale;
 pub mod read;
 
 pub use read::{find, of_payment};
@@ -33,11 +33,13 @@ use hundi_gateway_types::base::id::{OperationId, OrderId};
 use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_gateway_types::dto::integrations::ApiScope;
 use hundi_gateway_types::dto::refunds::{self as dto, Metadata, NewRefund};
+use hundi_journal::account::CustomerId;
 use hundi_journal::bank::HandleError;
 use hundi_journal::input::{PARTS_MAX, Refund, is_part, part_of};
 use hundi_journal::operation::OperateError;
 use hundi_ledger::id::Hash;
 use hundi_ledger::money::Amount;
+use hundi_service::money::parse_currency;
 use serde::{Deserialize, Serialize};
 
 pub fn commands() -> Vec<Command> {
@@ -115,8 +117,8 @@ pub async fn refund_payment(call: Call, body: NewRefund) -> Result<PaymentDetail
         return Err(Problem::forbidden(detail).with_code(ErrorCode::NoRight));
     }
     let refund = match id.parse::<Hash>() {
-        Ok(entry) => Box::pin(lost_device::create(&app, &me, key, entry, body)).await?,
-        Err(_) => create(&app, &me, key, parse(&id, "payment")?, body, None).await?,
+        Ok(entry) => Box::pin(offline_sale::create(&app, Some(&me), key, entry, body)).await?,
+        Err(_) => create(&app, Some(&me), key, parse(&id, "payment")?, body, None).await?,
     };
     let mut paid = detail::find(&app, Some(&me), &refund.refund_of.unwrap_or(id)).await?;
     paid.line.refund = Some(refund.id);
@@ -124,10 +126,11 @@ pub async fn refund_payment(call: Call, body: NewRefund) -> Result<PaymentDetail
     Ok(paid)
 }
 
-/// Refunds an online payment that `me` received, at most once per idempotency `key`.
+/// Refunds an online payment, at most once per idempotency `key`. The refund is made `by` the payee, or by
+/// the bank if that is `None`.
 pub async fn create(
     app: &Service,
-    me: &Customer,
+    by: Option<&Customer>,
     key: OperationId,
     payment: PaymentId,
     body: NewRefund,
@@ -136,7 +139,7 @@ pub async fn create(
     let attempt = move |instruction: Instruction, _: Refund| async move {
         instruction.post(app).await.map(Some)
     };
-    create_with(app, me, (key, payment), body, order, attempt).await
+    create_with(app, by, (key, payment), body, order, attempt).await
 }
 
 /// The result of an attempt to post a refund: `None` if it lost a race and must be repeated.
@@ -145,27 +148,23 @@ pub type Attempt = Result<Option<PostResult>, Problem>;
 /// Like [`create`], but `attempt` posts the refund, and may change its instruction.
 pub async fn create_with<F: Future<Output = Attempt> + Send>(
     app: &Service,
-    me: &Customer,
+    by: Option<&Customer>,
     (key, payment): (OperationId, PaymentId),
     body: NewRefund,
     order: Option<OrderId>,
     attempt: impl Fn(Instruction, Refund) -> F + Send + Sync,
 ) -> Result<dto::Refund, Problem> {
     let (notes, recalled) = (Notes::new(&body, order)?, decode_entries(&body.entries)?);
-    let (paid, PaymentId(transfer)) = read_own_payment(app, me, &payment.to_string()).await?;
-    if is_part(&transfer) {
-        // Refunds skip KYC limits and risk rules, so refunding a refund would move money unchecked.
-        let detail = "a refund cannot be refunded: make a new payment";
-        return Err(Problem::conflict(detail).with_code(ErrorCode::Returned));
+    let (paid, PaymentId(transfer)) = match by {
+        Some(me) => read_own_payment(app, me, &payment.to_string()).await?,
+        None => (lookup::read(app, payment).await?, payment),
+    };
+    check_refundable(&paid, &transfer)?;
+    let ends: [CustomerId; 2] = [parse(&paid.to, "account")?, parse(&paid.from, "account")?];
+    if by.is_some_and(|me| me.accounts.iter().chain(&me.closed).all(|it| it.0 != ends[0])) {
+        return Err(not_payee());
     }
-    if paid.is_shared {
-        let detail = "a shared bill or voucher cannot be refunded: make a new payment";
-        return Err(Problem::conflict(detail).with_code(ErrorCode::Together));
-    }
-
-    let mut own = me.accounts.iter().chain(&me.closed);
-    let (account, row) = own.find(|(own, _)| own.to_string() == paid.to).ok_or_else(not_payee)?;
-    let (account, currency) = (account.0, row.currency);
+    let currency = parse_currency(&paid.currency).map_err(Problem::conflict)?;
     let left = paid.amount_minor.saturating_sub(paid.returned_minor);
     let amount = Amount::new(body.amount_minor.unwrap_or(left))?;
     let requested_minor = body.amount_minor.unwrap_or(0);
@@ -188,7 +187,7 @@ pub async fn create_with<F: Future<Output = Attempt> + Send>(
     };
     let part = reserve_part(app, (transfer, funding), key.0, requested_minor).await?;
     let reference = part_of(&transfer, part);
-    notes.store(app, (key, reference), account).await?;
+    notes.store(app, (key, reference), ends[0].0).await?;
     let refund = Refund {
         key: key.0,
         transfer,
@@ -199,7 +198,7 @@ pub async fn create_with<F: Future<Output = Attempt> + Send>(
         is_remainder: requested_minor == 0,
     };
     if lookup::find_posted(app, reference).await?.is_none()
-        && let Err(problem) = post(app, me, &paid, refund, recalled, attempt).await
+        && let Err(problem) = post(app, by, (&paid, ends), refund, recalled, attempt).await
     {
         // This request reserved an index among the payment's refunds. Free it only if nothing was
         // posted. A server error leaves that uncertain, so a retry must get the same index.
@@ -219,7 +218,21 @@ pub async fn create_with<F: Future<Output = Attempt> + Send>(
         }
         return Err(problem);
     }
-    read::find(app, Some(me), &PaymentId(reference).to_string()).await
+    read::find(app, by, &PaymentId(reference).to_string()).await
+}
+
+/// Fails for the kinds of payment that cannot be refunded.
+pub fn check_refundable(paid: &Payment, transfer: &[u8; 16]) -> Result<(), Problem> {
+    if is_part(transfer) {
+        // Refunds skip KYC limits and risk rules, so refunding a refund would move money unchecked.
+        let detail = "a refund cannot be refunded: make a new payment";
+        return Err(Problem::conflict(detail).with_code(ErrorCode::Returned));
+    }
+    if paid.is_shared {
+        let detail = "a shared bill or voucher cannot be refunded: make a new payment";
+        return Err(Problem::conflict(detail).with_code(ErrorCode::Together));
+    }
+    Ok(())
 }
 
 /// Reserves an index among a transfer's refunds for an idempotency key, so that retries post the
@@ -265,23 +278,26 @@ fn not_payee() -> Problem {
 
 async fn post<F: Future<Output = Attempt> + Send>(
     app: &Service,
-    me: &Customer,
-    paid: &Payment,
+    by: Option<&Customer>,
+    (paid, ends): (&Payment, [CustomerId; 2]),
     mut refund: Refund,
     recalled: Vec<Vec<u8>>,
     attempt: impl Fn(Instruction, Refund) -> F + Send + Sync,
 ) -> Result<(), Problem> {
-    let ends =
-        [me.account(Some(&paid.to)).map_err(|_| not_payee())?.0, parse(&paid.from, "account")?];
+    if by.is_some_and(|me| me.account(Some(&paid.to)).is_err()) {
+        return Err(not_payee());
+    }
     if paid.returned_minor >= paid.amount_minor {
         return Err(Problem::conflict("this payment is already fully refunded")
             .with_code(ErrorCode::Returned));
     }
-    enforce::check_refund(app, me, refund.key, (ends[1], refund.amount.minor())).await?;
+    if let Some(me) = by {
+        enforce::check_refund(app, me, refund.key, (ends[1], refund.amount.minor())).await?;
+    }
     let error = loop {
         let done = versioned::update(|| {
             let recalled = recalled.clone();
-            attempt(Instruction { recalled, ..Instruction::refund(me, refund, ends) }, refund)
+            attempt(Instruction { recalled, ..Instruction::refund(by, refund, ends) }, refund)
         })
         .await?;
         match done {

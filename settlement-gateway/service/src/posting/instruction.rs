@@ -9,6 +9,7 @@ use crate::safety::recovery_records::Fact;
 use hundi_gateway_storage::db::payments::memo_key;
 use hundi_gateway_types::dto::kill_switches::PaymentFeature;
 use hundi_journal::account::CustomerId;
+use hundi_journal::account_refund::Request;
 use hundi_journal::fact::Fact as StoredFact;
 use hundi_journal::hold::{Actor, CoverRelease, EscrowId, HoldInput, HoldTerms};
 use hundi_journal::input::{Input, Operation, OperationKind, Refund, part_of};
@@ -150,33 +151,42 @@ impl Instruction {
         }
     }
 
-    /// Builds a refund from the original payee (`from`) to the original payer (`to`).
-    pub fn refund(me: &Customer, refund: Refund, [from, to]: [CustomerId; 2]) -> Self {
-        Self {
-            pause: PauseCheck::of_session(me),
-            switches: Some((from, &[PaymentFeature::Refunds])),
-            payee: Some(to),
-            ..Self::unchecked(part_of(&refund.transfer, refund.part), Input::Refund(refund))
-        }
+    /// Builds a refund from the original payee (`from`) to the original payer (`to`). It is made `by` the
+    /// payee, or by the bank if that is `None`.
+    pub fn refund(by: Option<&Customer>, refund: Refund, ends: [CustomerId; 2]) -> Self {
+        Self::refunding(by, part_of(&refund.transfer, refund.part), Input::Refund(refund), ends)
     }
 
-    /// Builds a refund of an offline payment from the account. The caller must check that it does
-    /// not exceed the amount paid.
+    /// Builds a refund of a device's offline sale from the account.
+    pub fn sale_refund(by: Option<&Customer>, request: Request, ends: [CustomerId; 2]) -> Self {
+        Self::refunding(by, request.reference, Input::RefundSale(request), ends)
+    }
+
+    /// Builds a refund of an order's offline payment. The caller must check that it does not exceed
+    /// the amount paid.
     pub fn offline_refund(
-        me: &Customer,
+        by: Option<&Customer>,
         reference: [u8; 16],
         (currency, amount): (Currency, Amount),
         [from, to]: [CustomerId; 2],
     ) -> Self {
         let kind = OperationKind::Transfer { from, to };
+        let input = Input::Operate(Operation { kind, currency, amount, reference });
+        Self::refunding(by, reference, input, [from, to])
+    }
+
+    /// The bank's own refunds ignore a pause, or a shop could block a dispute.
+    fn refunding(
+        by: Option<&Customer>,
+        reference: [u8; 16],
+        input: Input,
+        [from, to]: [CustomerId; 2],
+    ) -> Self {
         Self {
-            pause: PauseCheck::of_session(me),
+            pause: by.map_or(PauseCheck::Exempt, PauseCheck::of_session),
             switches: Some((from, &[PaymentFeature::Refunds])),
             payee: Some(to),
-            ..Self::unchecked(
-                reference,
-                Input::Operate(Operation { kind, currency, amount, reference }),
-            )
+            ..Self::unchecked(reference, input)
         }
     }
 

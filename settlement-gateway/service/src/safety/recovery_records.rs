@@ -37,6 +37,7 @@ use hundi_gateway_types::dto::guardians::Allowance;
 use hundi_gateway_types::dto::kill_switches::{Group, PaymentFeature};
 use hundi_gateway_types::dto::staff::Role;
 use hundi_journal::account::CustomerId;
+use hundi_journal::account_refund::AccountRefund;
 use hundi_journal::bank::HandleError;
 use hundi_journal::event::{Change, Event};
 use hundi_journal::fact::Fact as StoredFact;
@@ -253,7 +254,7 @@ pub enum Fact {
     Review(ReviewOutline),
     /// A device has taken the place of the one whose recovery code it used.
     Replacement(Replacement),
-    /// An offline sale of a lost device was refunded from the account.
+    /// An offline sale was refunded from the account. The journal writes this in its own form.
     SaleRefund(SaleRefund),
     /// An account has become a village agent, or has ceased to be one.
     Agent(AgentPeriod),
@@ -442,6 +443,9 @@ impl Fact {
         if let Some(booking) = external::bookings::Booking::of_instalment(stored) {
             return Some(Self::Booked(booking.into()));
         }
+        if let Some(refund) = AccountRefund::from_fact(stored) {
+            return Some(Self::SaleRefund(refund.into()));
+        }
         Self::try_from_slice(&[&[u8::try_from(stored.kind).ok()?], &stored.data[..]].concat()).ok()
     }
 }
@@ -580,16 +584,6 @@ mod tests {
         for kind in [255, 256 + 15] {
             assert_eq!(Fact::decode(&StoredFact { kind, ..stored.clone() }), None);
         }
-    }
-
-    #[test]
-    fn rebuild_recognises_a_sale_refund() {
-        use orders::offline::{Refund, RefundKind};
-        let (key, kind) = (hundi_gateway_types::base::id::OperationId([1; 16]), RefundKind::Amount);
-        let refund = Refund { key, entry: [2; 32], payer: [3; 16], minor: 4, kind };
-        let record = SaleRefund { sale: [5; 32], refund };
-        let stored = Fact::SaleRefund(record).encode([1; 16], 2);
-        assert_eq!(SaleRefund::from_fact(&stored), Some(record));
     }
 
     #[test]

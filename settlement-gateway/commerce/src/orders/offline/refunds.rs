@@ -3,6 +3,7 @@
 //! version, so concurrent refunds cannot exceed what was paid.
 
 use crate::orders::{find_own, reload, render};
+use hundi_gateway_payments::accounts::manage;
 use hundi_gateway_payments::payments::pay::decode_entries;
 use hundi_gateway_payments::payments::refunds::{self, NOTES, Notes};
 use hundi_gateway_payments::policy::enforce;
@@ -40,10 +41,11 @@ pub(super) fn command() -> Command {
     .payment_attempt()
 }
 
-/// Refunds an order that was paid offline, at most once per idempotency `key`.
+/// Refunds an order that was paid offline, at most once per idempotency `key`. The refund is made `by` the
+/// merchant, or by the bank if that is `None`.
 pub(crate) async fn create(
     app: &Service,
-    me: &Customer,
+    by: Option<&Customer>,
     key: OperationId,
     id: OrderId,
     body: NewRefund,
@@ -56,7 +58,7 @@ pub(crate) async fn create(
                 (made.kind == RefundKind::Amount).then_some(made.minor) == body.amount_minor;
             keyed::compare("refund", PaymentId(made.reference()), &[("amount_minor", is_same)])?;
             notes.store(app, (key, made.reference()), order.state.account).await?;
-            return read(app, me, made).await.map(Some);
+            return read(app, by, made).await.map(Some);
         }
         let refund = plan(&order, key, body.amount_minor)?;
         let reference = refund.reference();
@@ -67,7 +69,7 @@ pub(crate) async fn create(
             return Err(keyed::used("a refund of another order"));
         }
         notes.store(app, (key, reference), order.state.account).await?;
-        if let Err(problem) = post(app, me, &order.state, refund, recalled.clone()).await {
+        if let Err(problem) = post(app, by, &order.state, refund, recalled.clone()).await {
             if !problem.is_server_error()
                 && app.with_db(move |db| REFUNDS.get(db, &reference)).await?.is_none()
             {
@@ -118,13 +120,13 @@ pub(crate) async fn list(
 ) -> Result<Vec<dto::Refund>, Problem> {
     let mut all = Vec::new();
     for refund in of_order(order).collect::<Vec<_>>() {
-        all.push(read(app, me, refund).await?);
+        all.push(read(app, Some(me), refund).await?);
     }
     Ok(all)
 }
 
-async fn read(app: &Service, me: &Customer, refund: &Refund) -> Result<dto::Refund, Problem> {
-    refunds::find(app, Some(me), &PaymentId(refund.reference()).to_string()).await
+async fn read(app: &Service, by: Option<&Customer>, refund: &Refund) -> Result<dto::Refund, Problem> {
+    refunds::find(app, by, &PaymentId(refund.reference()).to_string()).await
 }
 
 /// Refunds offline overpayments on an order. Needs no idempotency key, because a repeated request
@@ -156,7 +158,27 @@ async fn return_to(
         let earlier = order.offline.refunds.iter().filter(|it| it.payer == payer).count() as u64;
         let key = OperationId(derive_id(&[b"surplus", &entry.id, &earlier.to_be_bytes()]));
         let refund = Refund { key, entry: entry.id, payer, minor, kind: RefundKind::Surplus };
-        post(app, me, &order.state, refund, Vec::new()).await.map(|()| None)
+        post(app, Some(me), &order.state, refund, Vec::new()).await.map(|()| None)
+    })
+    .await
+}
+
+/// Returns part of a payer's surplus on the bank's behalf, at most once per idempotency key.
+pub(crate) async fn return_disputed_surplus(
+    app: &Service,
+    id: OrderId,
+    refund: Refund,
+) -> Result<(), Problem> {
+    versioned::update(|| async {
+        let order = reload(app, id).await?;
+        if order.offline.refunds.iter().any(|it| it.key == refund.key) {
+            return Ok(Some(()));
+        }
+        if order.surplus_of(refund.payer) < refund.minor {
+            let detail = "the merchant has just returned this payment";
+            return Err(Problem::conflict(detail).with_code(ErrorCode::Returned));
+        }
+        post(app, None, &order.state, refund, Vec::new()).await.map(|()| None)
     })
     .await
 }
@@ -164,16 +186,19 @@ async fn return_to(
 /// Posts a refund, unless the order has changed since `state`.
 async fn post(
     app: &Service,
-    me: &Customer,
+    by: Option<&Customer>,
     state: &State,
     refund: Refund,
     recalled: Vec<Vec<u8>>,
 ) -> Result<(), Problem> {
     let ends = [state.account, refund.payer].map(CustomerId);
-    let currency = me.account(Some(&ends[0].to_string()))?.1.currency;
-    enforce::check_refund(app, me, refund.key.0, (ends[1], refund.minor)).await?;
+    if let Some(me) = by {
+        me.account(Some(&ends[0].to_string()))?;
+        enforce::check_refund(app, me, refund.key.0, (ends[1], refund.minor)).await?;
+    }
+    let currency = manage::find(app, &ends[0].to_string()).await?.1.currency;
     let instruction = Instruction::offline_refund(
-        me,
+        by,
         refund.reference(),
         (currency, Amount::new(refund.minor)?),
         ends,

@@ -23,7 +23,7 @@ impl Work<'_> {
         let header = &entry.header.header;
         let author = self.state().authors.get(&header.author.key)?;
         let (customer, currency) = (author.customer, author.currency);
-        if self.was_reimbursed(entry) {
+        if self.bank.was_reimbursed(entry) {
             return Some(vec![(Side::Credit, self.paid_from(entry)?, sum)]);
         }
         if self.is_under_review(&header.author.key, header.serial) && !header.amount.is_zero() {

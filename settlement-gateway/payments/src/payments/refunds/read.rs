@@ -14,12 +14,14 @@ use hundi_gateway_storage::db::payments;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_gateway_types::dto::refunds::{Metadata, Refund, Refunds};
+use hundi_journal::account_refund::AccountRefund;
 use hundi_journal::event::Change;
 use hundi_journal::input::{Operation, PARTS_MAX, is_part, part_of};
 use hundi_journal::past::Topic;
 use hundi_ledger::id::Hash;
 use serde::Deserialize;
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use utoipa::IntoParams;
 
 const PAGE_MAX: usize = 100;
@@ -68,6 +70,9 @@ pub(super) async fn list_for_payment(
             for part in [own].into_iter().chain(others) {
                 ids.extend(detail::refunds_of(&app, part).await?.into_iter().map(|it| it.0));
             }
+            // A refund from the account can count against several parts.
+            let mut seen = BTreeSet::new();
+            ids.retain(|it| seen.insert(it.clone()));
             ids.reverse();
             let mut refunds = find_all(&app, &by, ids).await?;
             refunds.sort_by_key(|it| Reverse(it.created_at));
@@ -153,6 +158,9 @@ async fn notes(app: &Service, reference: [u8; 16]) -> Result<Notes, Problem> {
     });
     let key = match change.await? {
         Some((Change::RefundPosted { refund }, _)) => Some(refund.key),
+        Some((Change::Noted { fact }, _)) if let Some(it) = AccountRefund::from_fact(&fact) => {
+            Some(it.request.key)
+        }
         // The refund of an external payment, whose first transfer is the payee's.
         Some((Change::Noted { .. } | Change::HoldOpened { .. }, first)) => {
             app.with_db(move |db| payments::refund_key(db, &first)).await?

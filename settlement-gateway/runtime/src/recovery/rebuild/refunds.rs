@@ -1,13 +1,11 @@
 //! Holds back lost refunds that could exceed their sale.
 //!
-//! The journal bounds the refunds of a transfer itself. Those of an offline order, a lost device's
-//! sale or a converted payment are bounded only by numbered records, each of which counts the
-//! refunds before it. If the bank has used a lost record's number again, all later ones count
-//! wrongly, refunds or not.
+//! The journal bounds the refunds of a transfer or of a device's sale itself. Those of an offline order
+//! or a converted payment are bounded only by numbered records, each of which counts the refunds before
+//! it. If the bank has used a lost record's number again, all later ones count wrongly, refunds or not.
 
 use hundi_gateway_storage::db::external::bookings::Booking;
 use hundi_gateway_storage::db::orders::{self, offline::Change};
-use hundi_gateway_storage::db::sale_refunds::SaleRefund;
 use hundi_journal::bank::Bank;
 use hundi_journal::input::{Operation, is_part};
 use hundi_journal::record::Record;
@@ -30,10 +28,6 @@ impl Step {
                 _ => Vec::new(),
             };
             return Some(Self { sale: order.id.0, is_refund: !transfers.is_empty(), transfers });
-        }
-        if let Some(SaleRefund { sale, refund }) = SaleRefund::from_fact(fact) {
-            let sale = SaleRefund::record_id(&sale, 0);
-            return Some(Self { sale, transfers: vec![refund.reference()], is_refund: true });
         }
         let sale = Booking::from_fact(fact)?.step?.payment.0;
         let transfers = record.transactions().iter().filter_map(Operation::of);

@@ -23,7 +23,7 @@ const REQUESTS: Collection<OrderId> = Collection::of("order request");
 pub const TERMINALS: Collection<Terminal> = Collection::of("terminal");
 /// IDs of offline payments of orders that await a double-spend review.
 pub const PENDING: Collection<[u8; 32]> = Collection::of_work("order pending entry");
-/// Refunds of orders' offline payments, keyed by reference.
+/// Refunds of offline payments from the account, keyed by reference.
 pub const REFUNDS: Collection<Refund> = Collection::of("order offline refund");
 
 /// A change to an order's offline payments or refunds. It is stored in the journal, with the types
@@ -104,7 +104,12 @@ pub struct History {
 impl Refund {
     /// Returns the transfer's reference, which statements recognise as that of a refund.
     pub fn reference(&self) -> [u8; 16] {
-        part_of(&derive_id(&[b"offline refund", &self.key.0]), 0)
+        Self::reference_of(self.key)
+    }
+
+    /// Returns the reference of the refund with this idempotency key.
+    pub fn reference_of(key: OperationId) -> [u8; 16] {
+        part_of(&derive_id(&[b"offline refund", &key.0]), 0)
     }
 }
 
@@ -170,6 +175,10 @@ impl Order {
             (minor > 0).then_some((entry, minor))
         };
         last.into_values().filter_map(surplus).collect()
+    }
+
+    pub fn surplus_of(&self, payer: [u8; 16]) -> u64 {
+        self.surplus().iter().find(|(it, _)| it.payer == payer).map_or(0, |(_, minor)| *minor)
     }
 
     pub fn surplus_minor(&self) -> u64 {
