@@ -39,6 +39,7 @@ function shown(name, value, { currency, owner }) {
   if (name === "signals") return signalNames(value);
   if (name === "payout") return html`<${PayoutLine} id=${value} />`;
   if (name === "review") return html`<${Reviewed} id=${value} />`;
+  if (name === "call") return short(value);
   if (name === "rail_case") return html`<${CaseLine} id=${value} />`;
   if (name === "entries") return html`<${DebtLines} ids=${value} />`;
   if (name === "task") return html`<${RestoreTask} id=${value} />`;

@@ -23,7 +23,7 @@ const MINUS = /^\s*[-−–]\s*/;
 const TICKS = ["show_name", "same_person", "credit", "bearer", "returns_next_day"];
 const CUSTOMERS = ["to", "account", "other"];
 /** What may be left empty: without a label a device has none any more, and not all cash has a slip. */
-const OPTIONAL = ["label", "memo", "slip", "cap_minor", "guarantee_minor", "ceiling_minor", "per_payer_minor", "lost", "email", "village", "box", "payments", "days", "courier_days", "payment", "place", "mcc", "guardian", "last_day", "value_date", "charge_minor", "above"];
+const OPTIONAL = ["label", "memo", "slip", "cap_minor", "guarantee_minor", "ceiling_minor", "per_payer_minor", "lost", "email", "village", "box", "payments", "days", "courier_days", "payment", "place", "mcc", "guardian", "last_day", "value_date", "charge_minor", "refund_minor", "above"];
 const NUMBERS = ["tier", "lost", "payments", "days", "courier_days", "threshold", "until", "above", "count"];
 /** What is there before somebody types; times are in days. */
 const USUAL = { show_name: true, expires_s: "1", claim_s: "7", group: "everybody" };

@@ -15,7 +15,7 @@ export const FORMS = {
   "accounts-village": ["village", "box", "payments", "days", "courier_days", "returns_next_day"], "switches-off": ["way", "group", "notice"], "switches-on": [],
   "accounts-dispute": ["note", "payment"], "accounts-flag": ["note", "payment"], "accounts-place": ["place"], "risk-rule": ["action", "threshold", "above"], "risk-flow": ["action", "threshold", "above"], "risk-large": ["action", "above"], "risk-use": [],
   "accounts-category": ["mcc"], "accounts-guardian": ["guardian"], "accounts-link-savings": ["core_number"], "accounts-unlink-savings": [],
-  "reviews-clear": [], "reviews-confirm": [], "reviews-release": [], "reviews-refuse": [],
+  "calls-dispute": ["payment"], "reviews-refund": ["refund_minor"], "reviews-clear": [], "reviews-confirm": [], "reviews-release": [], "reviews-refuse": [],
   vouchers: ["count", "each_minor", "last_day"], "vouchers-cancel": [], "vouchers-stop": [], "holds-void": [],
   "external-resolve": ["outcome"], "rails-on": [], "rails-off": [], "rates-refresh": [], "rates-accept": [], "plugins-on": [], "plugins-off": [],
   "rail-booking": ["rail", "currency", "type", ...MOVES, "charge_minor", "account", "provider_reference", "value_date"], "external-step": ["type", ...MOVES, "value_date"], "difference-close": [],

@@ -5,9 +5,9 @@ import { at } from "/desk/address.js";
 /** What `POST /v1/operations` does, by its `kind`. */
 const OPERATIONS = ["withdraw", "transfer", "provision", "take_back", "pay_out", "recover", "write_off", "settle_window", "receive_window"];
 /** What the number in a path is, by the word before it. */
-const NAMED = { accounts: "account", devices: "author", cases: "author", covers: "author", days: "date", staff: "login", holders: "holder", clearings: "bank", tills: "till", keys: "program", webhooks: "webhook", reviews: "review", vouchers: "sheet", payouts: "payout", holds: "hold", rails: "rail", plugins: "plugin", "restore-tasks": "task" };
+const NAMED = { accounts: "account", devices: "author", cases: "author", covers: "author", days: "date", staff: "login", holders: "holder", clearings: "bank", tills: "till", keys: "program", webhooks: "webhook", reviews: "review", calls: "call", vouchers: "sheet", payouts: "payout", holds: "hold", rails: "rail", plugins: "plugin", "restore-tasks": "task" };
 /** A held payment is released or refused; the gateway has the same two verbs for every review. */
-const VERDICTS = { __proto__: null, "reviews-clear": "clear", "reviews-release": "clear", "reviews-confirm": "confirm", "reviews-refuse": "confirm" };
+const VERDICTS = { __proto__: null, "reviews-clear": "clear", "reviews-release": "clear", "reviews-confirm": "confirm", "reviews-refund": "confirm", "reviews-refuse": "confirm" };
 /** Without a sum their limit follows the score. */
 export const BY_SCORE = ["limits", "invitations"];
 /** Requests that end with what they are about: `/v1/clearings/2`. */
@@ -20,7 +20,8 @@ export function request(kind, parts) {
   if (kind === "accounts-links") return { path: at(["accounts", parts.account, "links"]), body: { account: parts.other } };
   if (kind.endsWith("link-savings")) return { path: at(["accounts", parts.account, kind.replace("accounts-", "")]), body: { ...parts, account: undefined } };
   // The customer of a review only stands beside its form.
-  if (kind in VERDICTS) return { path: at(["reviews", parts.review, VERDICTS[kind]]), body: {} };
+  if (kind in VERDICTS) return { path: at(["reviews", parts.review, VERDICTS[kind]]), body: { refund_minor: parts.refund_minor } };
+  if (kind === "calls-dispute") return { path: at(["calls", parts.call, "dispute"]), body: { payment: parts.payment } };
   if (kind === "external-resolve") return { path: at(["external-payments", parts.external, "resolve"]), body: { outcome: parts.outcome } };
   if (kind === "rates-accept") return { path: at(["rates", "accept"]), body: { rates: parts.rates?.split(";") ?? [] } };
   if (kind === "external-step") return { path: at(["external-payments", parts.external, "steps"]), body: { ...parts, external: undefined } };
@@ -40,7 +41,7 @@ export function request(kind, parts) {
 }
 
 /** The kind of a deed, and everything that it names. */
-export function understand({ path, body, answer }) {
+export function understand({ path, body, answer, effects }) {
   const [, , of, ...rest] = path.split("/");
   const [id, verb] = rest.length > 1 || isNumbered(of, rest[0]) ? rest : [undefined, rest[0]];
   // Commands name what they leave open, too.
@@ -59,6 +60,7 @@ export function understand({ path, body, answer }) {
   if (of === "external-payments") return { kind: `external-${verb === "steps" ? "step" : verb}`, parts: { external: decodeURIComponent(id), ...parts } };
   if (verb === "links") return { kind: "accounts-links", parts: { ...named, other: parts.account } };
   if (of === "reviews" && answer?.matter === "held") return { kind: `reviews-${verb === "clear" ? "release" : "refuse"}`, parts: named };
+  if (of === "reviews" && effects?.some((it) => it.type === "pay") && verb === "confirm") return { kind: "reviews-refund", parts: { ...named, ...parts } };
   if (of === "restore" && parts.source === "rebuild") return { kind: "rebuild", parts };
   // A command hands over another bank's file as it is.
   if (of === "clearings" && rest.length === 0) return { kind: "clearings-take", parts };

@@ -20,6 +20,8 @@ export const signed = (points) => (points > 0 ? `+${points}` : `${points}`.repla
 
 const why = ({ rules, note }) => sentence([...rules.map((it) => it.text), note].filter(Boolean).join("; "));
 
+const Why = (review) => html`<span class="soft">${review.complainant && html`<${Customer} account=${review.complainant} />: `}${why(review)}</span>`;
+
 function What({ matter, payment }) {
   const sum = payment && html`<a href=${to(["payments", payment.id])}>${money(payment.amount_minor, payment.currency)}</a>`;
   return html`${say(`matter-${matter}`)}${sum && html`: ${sum}`} ${payment?.to && html`${say("way-out")} <${Customer} account=${payment.to} />`}`;
@@ -28,22 +30,37 @@ function What({ matter, payment }) {
 /** The review that a deed is about. */
 export function Reviewed({ id }) {
   const review = useData(at(["reviews", id])).data;
-  return review && html`<${What} ...${review} /><br /><span class="soft">${why(review)}</span>`;
+  return review && html`<${What} ...${review} /><br /><${Why} ...${review} />`;
+}
+
+function State({ matter, status, expires_at: until, payment, refund }) {
+  return html`${say(`${matter === "held" ? "held" : "mark"}-is-${status}`)} ${status === "open" && until && html`<${Moment} at=${until} />`}
+    ${refund && html`<br /><a href=${to(["payments", refund.id])}>${say("dispute-refunded", { sum: money(refund.amount_minor, payment.currency) })}</a>`}`;
+}
+
+/** The decisions that are left. A dispute that has refunded its payment is final. */
+function Decisions({ id, account, matter, status, payment, refund }) {
+  const offer = (verb) => html`<${Offer} kind="reviews-${verb}" review=${id} account=${account} />`;
+  const [isOpen, isHeld] = [status === "open", matter === "held"];
+  const mayRefund = matter === "dispute" && payment && !refund;
+  return html`<span class="buttons">${(isOpen || (status === "confirmed" && !isHeld)) && !refund && offer(isHeld ? "release" : "clear")}
+    ${isOpen && offer(isHeld ? "refuse" : mayRefund ? "refund" : "confirm")}</span>`;
+}
+
+/** A complaint's dispute: whom it is against, how it stands, and its decisions. */
+export function Disputed({ id }) {
+  const review = useData(at(["reviews", id]), EVERY_MS).data;
+  return review && html`<p><${What} ...${review} /> ${say("dispute-is-against")} <${Customer} account=${review.account} /><br /><${State} ...${review} /></p><p><${Decisions} ...${review} /></p>`;
 }
 
 /** Those that are open, or all of one account. */
 export function ReviewList({ account }) {
-  const answer = ({ id, account, matter }, verb) => {
-    const kind = `reviews-${matter === "held" ? { clear: "release", confirm: "refuse" }[verb] : verb}`;
-    return html`<${Offer} kind=${kind} review=${id} account=${account} />`;
-  };
-  const state = ({ matter, status, expires_at: until }) => html`${say(`${matter === "held" ? "held" : "mark"}-is-${status}`)} ${status === "open" && until && html`<${Moment} at=${until} />`}`;
   const columns = [
     ...(account ? [] : [{ name: say("customer"), kind: "main", show: (it) => html`<a href=${to(["customers", it.account, "risk"])}>${it.name}</a>` }]),
     { name: say("opened"), show: (it) => html`<${Moment} at=${it.created_at} />` },
-    { name: say("field-review"), kind: "wide", show: (it) => html`<${What} ...${it} /><br /><span class="soft">${why(it)}</span>` },
-    { name: say("state"), kind: "wide", show: state },
-    { name: say("can-do"), kind: "wide", show: (it) => html`<span class="buttons">${(it.status === "open" || (it.status === "confirmed" && it.matter !== "held")) && answer(it, "clear")}${it.status === "open" && answer(it, "confirm")}</span>` },
+    { name: say("field-review"), kind: "wide", show: (it) => html`<${What} ...${it} /><br /><${Why} ...${it} />` },
+    { name: say("state"), kind: "wide", show: (it) => html`<${State} ...${it} />` },
+    { name: say("can-do"), kind: "wide", show: (it) => html`<${Decisions} ...${it} />` },
   ];
   return given(useData(at(["reviews"], { account }), EVERY_MS), ({ reviews }) => html`<${Table} label=${say("payment-reviews")} rows=${reviews} columns=${columns} empty=${say(account ? "no-marks" : "nothing-to-review")} />`);
 }

@@ -72,7 +72,7 @@ export function Sending({ kind, reasons = kind, draft, asks, write = () => asks,
   // The buttons stay where they are when the gateway has judged.
   return html`<form onSubmit=${submit} noValidate>
     <fieldset class="plain" disabled=${Boolean(typed.sent)}>${children}
-      ${Object.keys(sums).length === 0 && html`<${Effects} of=${effects} />${foreseen?.status === 409 && !problem && !refused && html`<p class="note doubt">${inStaffWords(foreseen.detail)}</p>`}`}
+      ${(Object.keys(sums).length === 0 || kind === "reviews-refund") && html`<${Effects} of=${effects} />${foreseen?.status === 409 && !problem && !refused && html`<p class="note doubt">${inStaffWords(foreseen.detail)}</p>`}`}
       <${Reason} kind=${reasons} value=${typed.why} wrong=${wrong} change=${(why) => type({ why })} /></fieldset>
     <${Problem} text=${[problem, refused?.message, isUnclear && say("no-answer-yet")].filter(Boolean).join(" ")} />
     <p class="buttons"><button class="do">${button}</button>

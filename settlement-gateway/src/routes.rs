@@ -1,7 +1,7 @@
 //! The route tables: every command of the admin API and of the customer API, by OpenAPI tag.
 
-use hundi_gateway_commerce::orders;
 use hundi_gateway_commerce::vouchers::{self, customer_issued};
+use hundi_gateway_commerce::{disputes, orders};
 use hundi_gateway_compat::tokens;
 use hundi_gateway_external::{external, interbank};
 use hundi_gateway_operations::approvals::change_requests;
@@ -57,7 +57,7 @@ pub(crate) static ADMIN_COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
                 trial_balance::commands(),
             ],
         ),
-        ("Risk", vec![risk::commands()]),
+        ("Risk", vec![risk::commands(), disputes::commands()]),
         (
             "Offline payments",
             vec![

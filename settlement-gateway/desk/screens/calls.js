@@ -7,7 +7,8 @@ import { ask } from "/desk/api.js";
 import { forget, useData, useDraft } from "/desk/data.js";
 import { Field } from "/desk/fields.js";
 import { Day, Press } from "/desk/filter.js";
-import { Moment, Problem, Tabs, Title, given } from "/desk/parts.js";
+import { Moment, Offer, Problem, Tabs, Title, given } from "/desk/parts.js";
+import { Disputed } from "/desk/risk.js";
 import { onlyReads } from "/desk/role.js";
 import { called, useStaff } from "/desk/staff.js";
 import { Table } from "/desk/table.js";
@@ -24,7 +25,7 @@ function Due({ call: { answer_by: day, answer } }) {
   return html`<span class="sum ${day < today() ? "wrong" : "due"}">${say(day < today() ? "call-late" : "call-due", { day: weekday(day) })}</span>`;
 }
 
-const kindOf = (call) => say(call.is_complaint ? "complaint" : "call");
+const kindOf = (call) => say(call.dispute ? "matter-dispute" : call.is_complaint ? "complaint" : "call");
 
 /** A form of some text, and `more`, that is sent once. */
 function Write({ name, id, path, beginning, body, more }) {
@@ -53,7 +54,9 @@ export function CallsOf({ owner: { account } }) {
   const body = ({ isComplaint, day }) => ({ is_complaint: isComplaint, answer_by: day || undefined, reference: newKey() });
   const card = (call) => html`<section class="card narrow" key=${call.id}><h2>${kindOf(call)} <${Due} call=${call} /></h2>${said(call.said)}${call.answer && said(call.answer)}
     ${call === open && html`<${Write} name="answer" id=${call.id} path=${at(["calls", call.id, "answer"])} />`}
-    ${call !== open && waits(call) && !onlyReads() && html`<p><${Press} quiet=${false} act=${() => setAnswers(call.id)}>${say("answer-it")}</${Press}></p>`}</section>`;
+    ${call.dispute ? html`<${Disputed} id=${call.id} />` : call.payment && html`<p><a href=${to(["payments", call.payment])}>${say("the-payment")}</a></p>`}
+    ${call !== open && waits(call) && !call.dispute && !onlyReads() && html`<p class="buttons"><${Press} quiet=${false} act=${() => setAnswers(call.id)}>${say("answer-it")}</${Press}>
+      <${Offer} kind="calls-dispute" call=${call.id} account=${call.account} payment=${call.payment} /></p>`}</section>`;
   return given(asked, ({ calls }) => html`${calls.filter(waits).map(card)}
     ${!open && html`<div class="narrow"><${Write} name="call" id=${account} path=${at(["accounts", account, "calls"])} beginning=${{ isComplaint: false, day: "" }} body=${body} more=${more} /></div>`}
     ${calls.filter((it) => !waits(it)).map(card)}`);

@@ -158,9 +158,8 @@ async fn decide(app: &Service, sender: Sender, dispatch: Dispatch) -> Result<Vec
                 continue;
             }
             _ if !sender.is_owners => Err(Problem::forbidden("only the owner's phone can report")),
-            Request::Complaint { payment, text } => match problem_reports::compose(&payment, &text)
-            {
-                Ok(text) => problem_reports::file(app, account, text).await.map(drop),
+            Request::Complaint { payment, text } => match problem_reports::check(&payment, &text) {
+                Ok(text) => problem_reports::file(app, account, payment, text).await.map(drop),
                 Err(problem) => Err(problem),
             },
             Request::Lost(lost) => lost_devices::report(app, (device, account), lost).await,

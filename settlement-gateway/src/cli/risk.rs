@@ -86,7 +86,8 @@ pub(crate) enum RiskCommand {
     },
     /// Record a dispute against an account.
     ///
-    /// It counts towards the risk score until it is cleared.
+    /// It counts towards the risk score until it is cleared. With `--payment`, it is the other party's
+    /// complaint, and confirming it refunds the payment.
     Dispute(reviews::OpenReviewArgs),
     /// Flag an account for suspected fraud.
     ///
@@ -97,9 +98,10 @@ pub(crate) enum RiskCommand {
     Clear(reviews::CloseArgs),
     /// Return a held payment, or uphold a dispute or flag.
     ///
-    /// An upheld dispute or flag counts towards the risk score for a year.
+    /// A dispute against a payee refunds what is left of its payment, once. An upheld dispute or flag
+    /// counts towards the risk score for a year.
     #[command(visible_alias = "refuse")]
-    Confirm(reviews::CloseArgs),
+    Confirm(reviews::ConfirmArgs),
     /// Train a risk model and test it on the newest data.
     ///
     /// The model is saved but stays inactive until `risk use`.
@@ -244,8 +246,8 @@ pub(super) fn execute(client: &Client, command: RiskCommand) -> Result<Report, F
         RiskCommand::Reviews { account } => reviews::list(client, account),
         RiskCommand::Dispute(args) => reviews::open_review(client, "dispute", args),
         RiskCommand::Flag(args) => reviews::open_review(client, "flag", args),
-        RiskCommand::Clear(args) => reviews::close(client, "clear", &args),
-        RiskCommand::Confirm(args) => reviews::close(client, "confirm", &args),
+        RiskCommand::Clear(args) => reviews::clear(client, &args),
+        RiskCommand::Confirm(args) => reviews::confirm(client, &args),
         RiskCommand::Train { file, plot, encoding } => {
             models::train(client, file.as_deref(), encoding, plot)
         }

@@ -13,7 +13,7 @@ const ORDER: &[(&str, &[&str])] = &[
     ("runtime/src/", &["keys", "config", "telemetry", "bank", "recovery", "conformance"]),
     ("service/src/", &["safety", "audit_log", "auth", "state", "posting"]),
     ("payments/src/", &["accounts", "risk", "plugins", "policy", "view", "offline", "payments", "mail", "mandates", "pay"]),
-    ("commerce/src/", &["orders", "vouchers"]),
+    ("commerce/src/", &["orders", "disputes", "vouchers"]),
     ("external/src/", &["interbank", "external"]),
     ("compat/src/", &[]),
     ("operations/src/", &["customers", "payouts", "approvals", "reports", "events", "migrate", "system"]),

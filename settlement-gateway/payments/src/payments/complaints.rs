@@ -11,7 +11,7 @@ use hundi_gateway_service::period::parse_day;
 use hundi_gateway_service::safety::recovery_records::Fact;
 use hundi_gateway_service::{Service, parse, reference, validate};
 use hundi_gateway_storage::db::complaints::{Call as ComplaintRecord, Outline};
-use hundi_gateway_storage::db::{self, complaints, customer_details};
+use hundi_gateway_storage::db::{self, complaints, customer_details, risk};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::dto::complaints::{
     AnswerCall, Call as ComplaintResponse, Calls, LogSupportCall, Refusal, Refusals, StaffNote,
@@ -190,11 +190,15 @@ async fn list(
         page.cut(&mut calls, |it| it.id.clone())?
     };
     let named = app.with_db(move |db| {
+        let mut calls = Vec::from_iter(calls.into_iter().map(ComplaintResponse::from));
         for call in &mut calls {
             let row = call.account.parse().ok().map(|it| db.account(&it)).transpose()?;
             call.name = row.flatten().map(|row| row.name).unwrap_or_default();
+            if let Some(review) = risk::dispute(db, &call.id)? {
+                (call.dispute, call.payment) = (Some(review.state), review.payment.map(|it| it.id));
+            }
         }
-        Ok(paged(Calls { calls: calls.into_iter().map(Into::into).collect() }, next))
+        Ok(paged(Calls { calls }, next))
     });
     named.await
 }
@@ -224,28 +228,68 @@ async fn record_complaint(call: Call, body: LogSupportCall) -> Result<ComplaintR
         said: note,
         answer_by: answer_by.map(|day| day.to_string()),
         answer: None,
+        payment: None,
     };
+    Ok(store(&app, account, new, is_over).await?.into())
+}
+
+/// Logs a complaint about a payment for the customer, to be answered by the time `due`.
+pub async fn log_for_payment(
+    call: &Call,
+    (id, account): (&str, CustomerId),
+    text: String,
+    payment: String,
+    due: u64,
+) -> Result<(), Problem> {
+    let new = ComplaintRecord {
+        id: id.to_owned(),
+        account: account.to_string(),
+        name: String::new(),
+        is_complaint: true,
+        said: build_note(call, &text)?,
+        answer_by: Some(call.app.state.config.zone.day(due).to_string()),
+        answer: None,
+        payment: Some(payment),
+    };
+    store(&call.app, account, new, false).await.map(drop)
+}
+
+/// Stores a call once. If its due date `is_over`, only a retry succeeds.
+async fn store(
+    app: &Service,
+    account: CustomerId,
+    new: ComplaintRecord,
+    is_over: bool,
+) -> Result<ComplaintRecord, Problem> {
     let asked = (new.account.clone(), new.said.text.clone());
     let stored = app.with_db(move |db| match complaints::find(db, &new.id)? {
         None if !is_over => complaints::save(db, &account, &new).map(|()| Some(new)),
         before => Ok(before),
     });
     match stored.await? {
-        Some(it) if it.account == asked.0 && it.said.text == asked.1 => {
-            Ok(journal(&app, it).await?.into())
-        }
+        Some(it) if it.account == asked.0 && it.said.text == asked.1 => journal(app, it).await,
         Some(_) => Err(keyed::reference_used("another call")),
         None => Err(Problem::input("the due date is in the past: choose today or later")),
     }
+}
+
+pub async fn load(app: &Service, id: &str) -> Result<ComplaintRecord, Problem> {
+    let id = parse::<CustomerId>(id, "call")?.to_string();
+    let complaint = app.with_db(move |db| complaints::find(db, &id)).await?;
+    complaint.ok_or_else(|| Problem::not_found("there is no such call"))
 }
 
 /// Records the bank's answer to a customer's support call or complaint. An existing answer cannot
 /// be changed.
 async fn record_answer(call: Call, body: AnswerCall) -> Result<ComplaintResponse, Problem> {
     let (answer, Call { app, at: id, .. }) = (build_note(&call, &body.text)?, call);
-    let id = parse::<CustomerId>(&id, "call")?.to_string();
-    let complaint = app.with_db(move |db| complaints::find(db, &id)).await?;
-    let complaint = complaint.ok_or_else(|| Problem::not_found("there is no such call"))?;
+    let complaint = load(&app, &id).await?;
+    let id = complaint.id.clone();
+    if app.with_db(move |db| risk::dispute(db, &id)).await?.is_some() {
+        let detail =
+            "this complaint is a dispute, which a reviewer's decision answers: record a new call";
+        return Err(Problem::conflict(detail));
+    }
     match &complaint.answer {
         Some(first) if first.text == answer.text => {
             return Ok(journal(&app, complaint).await?.into());

@@ -48,10 +48,10 @@ async fn report(
     Call { app, by: me, at: payment, .. }: Call,
     body: ReportProblem,
 ) -> Result<ProblemReport, Problem> {
-    let text = compose(&payment, &body.text)?;
+    let text = check(&payment, &body.text)?;
     app.cache.check_update_rate(&me.key)?;
     let account = me.account(body.account.as_deref())?.0;
-    let Complaint { id, said, answer_by, answer, .. } = file(&app, account, text).await?;
+    let Complaint { id, said, answer_by, answer, .. } = file(&app, account, payment, text).await?;
     Ok(ProblemReport {
         id,
         status: answer.map_or("open", |_| "answered"),
@@ -60,9 +60,9 @@ async fn report(
     })
 }
 
-/// Returns the text of a complaint about a payment. The payment need not exist: the problem may be
+/// Validates the text of a complaint about a payment. The payment need not exist: the problem may be
 /// that it never reached the bank.
-pub(crate) fn compose(payment: &str, text: &str) -> Result<String, Problem> {
+pub(crate) fn check(payment: &str, text: &str) -> Result<String, Problem> {
     if !matches!(payment.len(), 32 | 64) || !payment.bytes().all(|it| it.is_ascii_hexdigit()) {
         return Err(Problem::not_found("this is not a payment ID: copy it from the receipt"));
     }
@@ -70,17 +70,19 @@ pub(crate) fn compose(payment: &str, text: &str) -> Result<String, Problem> {
     if text.is_empty() {
         return Err(Problem::input("the text is empty: describe the problem"));
     }
-    Ok(format!("{text}\n\nPayment {payment}"))
+    Ok(text)
 }
 
-/// Files a complaint, once for each text.
+/// Files a complaint, once for each payment and text.
 pub(crate) async fn file(
     app: &Service,
     account: CustomerId,
+    payment: String,
     text: String,
 ) -> Result<Complaint, Problem> {
     let now = app.clock.now();
-    let id = blake3::Hasher::new().update(&account.0).update(text.as_bytes()).finalize();
+    let about = format!("{text}\n\nPayment {payment}");
+    let id = blake3::Hasher::new().update(&account.0).update(about.as_bytes()).finalize();
     let new = Complaint {
         id: id.to_hex()[..32].to_owned(),
         account: account.to_string(),
@@ -89,17 +91,18 @@ pub(crate) async fn file(
         said: StaffNote { at: now, by: "Reported by the customer".to_owned(), text },
         answer_by: Some(app.state.config.zone.day(now + ANSWER_WITHIN_SECONDS).to_string()),
         answer: None,
+        payment: Some(payment),
     };
     let stored = app.with_db(move |db| {
         let earlier = complaints::for_account(db, &account)?;
-        let open = earlier.iter().filter(|it| it.answer_by.is_some() && it.answer.is_none());
+        let open = earlier.iter().filter(|it| it.is_waiting());
         match earlier.iter().find(|it| it.id == new.id) {
             None if open.count() < OPEN_MAX => {
                 complaints::save(db, &account, &new).map(|()| Some(new))
             }
             Some(found) if found.said.text == complaints::LOST_TEXT && found.answer.is_none() => {
                 let said = StaffNote { at: found.said.at, ..new.said };
-                let restored = Complaint { said, ..found.clone() };
+                let restored = Complaint { said, payment: new.payment, ..found.clone() };
                 complaints::save(db, &account, &restored).map(|()| Some(restored))
             }
             found => Ok(found.cloned()),

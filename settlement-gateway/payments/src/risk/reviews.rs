@@ -1,5 +1,5 @@
 //! The manual review queue: held payments, offline payments that matched a fraud rule, disputes and
-//! fraud flags.
+//! fraud flags. Opening a dispute and confirming a review are in the commerce crate, which can refund.
 
 use super::{auto_limits, held_payments};
 use crate::accounts::manage;
@@ -13,17 +13,24 @@ use hundi_gateway_service::rbac::{self, Principal};
 use hundi_gateway_service::safety::recovery_records::{Fact, record};
 use hundi_gateway_service::{Service, parse, validate};
 use hundi_gateway_storage::db::risk::{Review, ReviewOutline};
-use hundi_gateway_storage::db::{customer_details, risk};
+use hundi_gateway_storage::db::{complaints, customer_details, orders, risk};
 use hundi_gateway_storage::journal::StoreError;
+use hundi_gateway_types::base::error_code::ErrorCode;
+use hundi_gateway_types::base::house::is_house;
+use hundi_gateway_types::base::id::OperationId;
+use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_gateway_types::dto::change_requests::ApprovalReason;
 use hundi_gateway_types::dto::effects::{BANK, Effect, EffectKind, PROVIDER};
 use hundi_gateway_types::dto::integrations::ApiScope::{Manage, Read};
 use hundi_gateway_types::dto::risk::{
-    FlagRequest, Review as ReviewResponse, ReviewCause, ReviewedPayment, Reviews, State,
+    DisputeRefund, FlagRequest, Review as ReviewResponse, ReviewCause, ReviewedPayment, Reviews,
+    State,
 };
 use hundi_gateway_types::dto::staff::Role::{Reviewer, Support};
 use hundi_journal::account::CustomerId;
-use hundi_journal::hold::Actor;
+use hundi_journal::event::Change;
+use hundi_journal::hold::{Actor, EscrowId, Purpose};
+use hundi_journal::input::part_of;
 use hundi_ledger::id::Hash;
 use hundi_service::money::parse_currency;
 use hundi_service::pasted;
@@ -37,17 +44,8 @@ pub(super) fn commands() -> Vec<Command> {
         find_page("/v1/reviews", "List held payments, disputes and fraud flags", list)
             .scopes(&[Read]),
         read("/v1/reviews/{id}", "Get a review", show).scopes(&[Read]),
-        change(Support, "/v1/accounts/{id}/dispute", "Record a dispute", |call, body| {
-            open_review(call, body, ReviewCause::Dispute)
-        })
-        .scopes(&[Manage]),
-        change(
-            Support,
-            "/v1/accounts/{id}/flag",
-            "Flag an account for suspected fraud",
-            |call, body| open_review(call, body, ReviewCause::Flag),
-        )
-        .scopes(&[Manage]),
+        change(Support, "/v1/accounts/{id}/flag", "Flag an account for suspected fraud", open_flag)
+            .scopes(&[Manage]),
         act(
             Reviewer,
             "/v1/reviews/{id}/clear",
@@ -60,15 +58,6 @@ pub(super) fn commands() -> Vec<Command> {
         .with_approval_policy(|app, principal, id, _| {
             Box::pin(release_approval_policy(app, principal, id))
         }),
-        act(
-            Reviewer,
-            "/v1/reviews/{id}/confirm",
-            "Confirm a review, returning any held payment",
-            |call| close(call, State::Confirmed),
-        )
-        .scopes(MANAGE_FUNDS)
-        .audited()
-        .with_preview(|call, _: IgnoredAny| preview(call, State::Confirmed)),
     ]
 }
 
@@ -134,7 +123,11 @@ async fn list(
     if account.is_some() {
         next = page.cut(&mut reviews, |it| it.id.clone())?;
     }
-    Ok(paged(Reviews { reviews: reviews.into_iter().map(Into::into).collect() }, next))
+    let mut shown = Vec::new();
+    for review in reviews {
+        shown.push(respond(&app, review).await?);
+    }
+    Ok(paged(Reviews { reviews: shown }, next))
 }
 
 /// Prepares reviews for a response: updates the state of held payments and adds account names.
@@ -169,7 +162,7 @@ async fn render_all(app: &Service, stored: Vec<Review>) -> Result<Vec<Review>, P
     .await
 }
 
-async fn load_review(app: &Service, id: &str) -> Result<Review, Problem> {
+pub async fn load(app: &Service, id: &str) -> Result<Review, Problem> {
     let id = parse(id, "review")?;
     held_payments::restore_reviews(app, Some(id)).await?;
 
@@ -185,36 +178,104 @@ async fn load_review(app: &Service, id: &str) -> Result<Review, Problem> {
 }
 
 async fn show(Call { app, at: id, .. }: Call) -> Result<ReviewResponse, Problem> {
-    load_review(&app, &id).await.map(Into::into)
+    respond(&app, load(&app, &id).await?).await
 }
 
-async fn open_review(
-    call: Call,
+/// Adds a dispute's complaint and refund to its review.
+async fn respond(app: &Service, review: Review) -> Result<ReviewResponse, Problem> {
+    if review.matter != ReviewCause::Dispute {
+        return Ok(review.into());
+    }
+    // A refund beside a cleared dispute is that of another about the same payment.
+    let refund = find_refund(app, &review).await?.filter(|_| review.state != State::Cleared);
+    let id = review.id.clone();
+    let mut shown = ReviewResponse { refund, ..review.into() };
+    if let Some(complaint) = app.with_db(move |db| complaints::find(db, &id)).await? {
+        let note = shown.note.filter(|it| it != complaints::LOST_TEXT);
+        (shown.note, shown.complainant) =
+            (note.or(Some(complaint.said.text)), Some(complaint.account));
+    }
+    Ok(shown)
+}
+
+/// Returns the idempotency key of the refund that a review can make, if it is a dispute about a payment.
+pub fn refund_key(review: &Review) -> Option<OperationId> {
+    let paid = review.payment.as_ref().filter(|_| review.matter == ReviewCause::Dispute)?;
+    let (account, payment) = (review.account.as_bytes(), paid.id.as_bytes());
+    Some(OperationId(orders::derive_id(&[b"dispute refund", account, payment])))
+}
+
+/// Finds a dispute's refund in the journal, which is its only record.
+pub async fn find_refund(app: &Service, review: &Review) -> Result<Option<DisputeRefund>, Problem> {
+    let Some(key) = refund_key(review) else { return Ok(None) };
+    let (past, network) = (app.bank.ask(|bank| bank.past().clone()).await?, app.network);
+    app.with_journal(move |journal| {
+        let reference = match past.record(&network, key.0).map(|it| it.change) {
+            Some(Change::RefundPosted { refund }) => {
+                part_of(&refund.funding.unwrap_or(refund.transfer), refund.part)
+            }
+            _ => orders::offline::Refund::reference_of(key),
+        };
+        let refund = lookup::find_posted_in(&past, &network, reference).map(|(it, _)| {
+            DisputeRefund { id: PaymentId(reference).to_string(), amount_minor: it.amount.minor() }
+        });
+        journal.sound().map(|()| refund)
+    })
+    .await
+}
+
+async fn open_flag(call: Call, body: FlagRequest) -> Result<ReviewResponse, Problem> {
+    open(&call.app, draft(&call, body, ReviewCause::Flag).await?.0).await
+}
+
+/// Builds the review that a request asks for, and finds the parties of its payment.
+pub async fn draft(
+    call: &Call,
     body: FlagRequest,
     matter: ReviewCause,
-) -> Result<ReviewResponse, Problem> {
-    let (id, Call { app, at: account, .. }) =
-        (call.reference_or(body.reference)?.to_string(), call);
+) -> Result<(Review, Parties), Problem> {
+    let (id, app) = (call.reference_or(body.reference)?.to_string(), &call.app);
     let note = Some(validate::line(&body.note, "note", NOTE_CHARS_MAX)?);
-    let (account, _) = manage::find(&app, &account).await?;
-    let payment = match &body.payment {
-        Some(id) => Some(find_payment(&app, account, id).await?),
-        None => None,
-    };
-    let new = Review { payment, note, ..Review::new(id, matter, account, app.clock.now()) };
+    let (account, _) = manage::find(app, &call.at).await?;
+    let new = Review { note, ..Review::new(id, matter, account, app.clock.now()) };
+    let Some(payment) = body.payment else { return Ok((new, [None; 2])) };
+    let (payment, parties) = find_payment(app, &payment).await?;
+    if !parties.contains(&Some(account)) {
+        return Err(no_such_payment());
+    }
+    Ok((Review { payment: Some(payment), ..new }, parties))
+}
+
+/// Whether `new` repeats an earlier review of its account. Those about one payment count as one.
+fn is_repeated(earlier: &Review, new: &Review) -> bool {
+    earlier.id == new.id
+        || earlier.matter == new.matter
+            && earlier.state != State::Cleared
+            && earlier.payment.is_some()
+            && earlier.payment == new.payment
+}
+
+/// Finds the review that `new` would repeat.
+pub async fn find_repeated(app: &Service, new: &Review) -> Result<Option<Review>, Problem> {
+    let account = parse(&new.account, "account")?;
+    let earlier = app.with_db(move |db| risk::score_reviews(db, Some(&account))).await?;
+    match earlier.into_iter().find(|it| is_repeated(it, new)) {
+        Some(it) if (it.matter, &it.payment) != (new.matter, &new.payment) => {
+            Err(keyed::reference_used("another review"))
+        }
+        found => Ok(found),
+    }
+}
+
+/// Opens a review that affects an account's score, unless it repeats one.
+pub async fn open(app: &Service, new: Review) -> Result<ReviewResponse, Problem> {
+    let account = parse(&new.account, "account")?;
     let stored = app.with_db(move |db| {
-        // Repeated complaints about the same payment count as one dispute.
-        let is_same = |it: &Review| {
-            it.id == new.id
-                || it.matter == matter
-                    && it.state != State::Cleared
-                    && it.payment.is_some()
-                    && it.payment == new.payment
-        };
-        match risk::score_reviews(db, Some(&account))?.into_iter().find(is_same) {
+        match risk::score_reviews(db, Some(&account))?.into_iter().find(|it| is_repeated(it, &new))
+        {
             Some(before) => {
                 let is_retry = (before.matter, &before.note, &before.payment)
-                    == (matter, &new.note, &new.payment);
+                    == (new.matter, &new.note, &new.payment);
                 Ok(Some(before).filter(|it| is_retry || it.id != new.id))
             }
             None if risk::review(db, &new.id)?.is_some() => Ok(None),
@@ -222,8 +283,8 @@ async fn open_review(
         }
     });
     let stored = stored.await?.ok_or_else(|| keyed::reference_used("another review"))?;
-    journal(&app, account, ReviewOutline::new(account, &stored)).await?;
-    load_review(&app, &stored.id).await.map(Into::into)
+    journal(app, account, ReviewOutline::new(account, &stored)).await?;
+    respond(app, load(app, &stored.id).await?).await
 }
 
 /// Flags an account for fraud that the gateway detected itself. Idempotent by `id`.
@@ -255,38 +316,44 @@ async fn journal(app: &Service, account: CustomerId, it: ReviewOutline) -> Resul
     refresh_limits(app, account).await
 }
 
-/// Looks up an online or offline payment that the account sent or received.
-async fn find_payment(
-    app: &Service,
-    account: CustomerId,
-    id: &str,
-) -> Result<ReviewedPayment, Problem> {
-    let found = match pasted::parse::<Hash>(id) {
+/// The accounts of a payment's payer and payee, as far as they are customers of this bank.
+pub type Parties = [Option<CustomerId>; 2];
+
+pub fn no_such_payment() -> Problem {
+    Problem::not_found("payment not found on this account: check the payment id")
+}
+
+/// Looks up a whole online or offline payment by any of its IDs.
+pub async fn find_payment(app: &Service, id: &str) -> Result<(ReviewedPayment, Parties), Problem> {
+    let (id, currency, amount_minor, parties) = match pasted::parse::<Hash>(id) {
         Ok(id) => {
             let read = app.bank.ask(move |bank| {
                 let sale = bank.sale(&id)?;
                 let entry = sale.first();
                 let payer = bank.authors().get(&entry.header.header.author.key)?;
-                let payee = entry.opened.and_then(|it| bank.authors().get(&it.payee().key));
-                let is_own =
-                    payer.customer == account || payee.is_some_and(|it| it.customer == account);
-                is_own.then(|| (sale.id().to_string(), payer.currency.code(), sale.total().minor()))
+                let payee = entry.opened.map(|it| it.payee()).filter(|it| it.bank == bank.number());
+                let payee = payee.and_then(|it| bank.authors().get(&it.key));
+                let parties = [Some(payer.customer), payee.map(|it| it.customer)];
+                Some((sale.id().to_string(), payer.currency.code(), sale.total().minor(), parties))
             });
-            read.await?
+            read.await?.ok_or_else(no_such_payment)?
         }
         Err(_) => {
-            let paid = lookup::read(app, parse(id, "payment")?).await?;
-            [paid.from, paid.to].contains(&account.to_string()).then_some((
-                paid.id,
-                paid.currency,
-                paid.amount_minor,
-            ))
+            let mut id: PaymentId = parse(id, "payment")?;
+            // The payee of a payment that was held knows it by its second transfer.
+            if let Some(hold) = lookup::find_hold(app, id.0).await?
+                && matches!(hold.terms.purpose, Purpose::Payment { .. })
+                && hold.terms.pot().sum() == id.0
+            {
+                id = PaymentId(hold.terms.reference);
+            }
+            let paid = lookup::read(app, id).await?;
+            let is_customer = |it: &CustomerId| !is_house(it) && EscrowId::of(it).is_none();
+            let parties = [paid.from, paid.to].map(|it| it.parse().ok().filter(is_customer));
+            (paid.id, paid.currency, paid.amount_minor, parties)
         }
     };
-    let (id, currency, amount_minor) = found.ok_or_else(|| {
-        Problem::not_found("payment not found on this account: check the payment id")
-    })?;
-    Ok(ReviewedPayment { id, currency, amount_minor, to: None, to_name: None })
+    Ok((ReviewedPayment { id, currency, amount_minor, to: None, to_name: None }, parties))
 }
 
 /// Requires maker-checker approval to release a held payment that exceeds the limit of the caller's
@@ -296,7 +363,7 @@ async fn release_approval_policy(
     principal: &Principal,
     id: &str,
 ) -> Result<Option<ApprovalReason>, Problem> {
-    let review = load_review(app, id).await?;
+    let review = load(app, id).await?;
     let Some(paid) = review.payment.filter(|_| review.matter == ReviewCause::Held) else {
         return Ok(None);
     };
@@ -305,8 +372,9 @@ async fn release_approval_policy(
         .then_some(ApprovalReason::Sum))
 }
 
-async fn preview(Call { app, at, .. }: Call, decision: State) -> Result<Vec<Effect>, Problem> {
-    let Review { matter, state, account, payment, .. } = load_review(&app, &at).await?;
+/// Returns what a decision does to a held payment.
+pub async fn preview(Call { app, at, .. }: Call, decision: State) -> Result<Vec<Effect>, Problem> {
+    let Review { matter, state, account, payment, .. } = load(&app, &at).await?;
     let Some(paid) = payment.filter(|_| (matter, state) == (ReviewCause::Held, State::Open)) else {
         return Ok(Vec::new());
     };
@@ -321,13 +389,13 @@ async fn preview(Call { app, at, .. }: Call, decision: State) -> Result<Vec<Effe
     Ok(vec![Effect { payment_id: Some(paid.id), ..effect }])
 }
 
-/// Records a reviewer's decision. A decision on a dispute or flag can be revised; one on a held
-/// payment is final, because it moves money.
+/// Records a reviewer's decision. A decision on a dispute or flag can be revised, unless it has moved
+/// money. One on a held payment is final.
 pub async fn close(
     Call { app, at: id, number, .. }: Call,
     state: State,
 ) -> Result<ReviewResponse, Problem> {
-    let review = load_review(&app, &id).await?;
+    let review = load(&app, &id).await?;
     if review.matter == ReviewCause::Held {
         held_payments::decide(
             &app,
@@ -337,13 +405,17 @@ pub async fn close(
         )
         .await?;
     } else if review.state != state {
+        if state == State::Cleared && find_refund(&app, &review).await?.is_some() {
+            let detail = "this dispute has refunded its payment, so it can only be confirmed";
+            return Err(Problem::conflict(detail).with_code(ErrorCode::Returned));
+        }
         let account = parse(&review.account, "account")?;
         let outline = ReviewOutline::new(account, &review);
         journal(&app, account, outline.decided(state == State::Confirmed, app.clock.now())).await?;
     }
-    let review = load_review(&app, &id).await?;
+    let review = load(&app, &id).await?;
     match review.state {
-        _ if review.state == state => Ok(review.into()),
+        _ if review.state == state => respond(&app, review).await,
         State::Open => Err(Problem::unavailable("this payment is still held: try again")),
         State::Cleared => Err(Problem::conflict(
             "this payment has already been released: only the payee can refund it",

@@ -4,11 +4,13 @@ use crate::cli::account_arg;
 use crate::cli::why::{self, AuditReason};
 use clap::Args;
 use hundi_gateway_types::base::format::show_moment;
-use hundi_gateway_types::dto::risk::{FlagRequest, Review, ReviewCause, Reviews, State};
+use hundi_gateway_types::dto::risk::{
+    ConfirmReview, FlagRequest, Review, ReviewCause, Reviews, State,
+};
 use hundi_journal::account::CustomerId;
 use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report, paragraph};
-use hundi_node::money::{parse_currency, show};
+use hundi_node::money::{parse_amount, parse_currency, show};
 use hundi_node::pasted;
 use serde_json::json;
 
@@ -33,6 +35,15 @@ pub(crate) struct CloseArgs {
     why: AuditReason,
 }
 
+#[derive(Debug, Args)]
+pub(crate) struct ConfirmArgs {
+    #[command(flatten)]
+    close: CloseArgs,
+    /// Amount that a dispute refunds, or 0 for none [default: all that is left].
+    #[arg(long, value_name = "AMOUNT")]
+    refund: Option<String>,
+}
+
 pub(super) fn list(client: &Client, account: Option<String>) -> Result<Report, Failure> {
     let query = account.map(|it| format!("?account={it}")).unwrap_or_default();
     let answer: Response<Reviews> = client.get(&format!("/v1/reviews{query}"))?;
@@ -54,11 +65,22 @@ pub(super) fn open_review(
     Ok(Report::answered(render(&review)?, &review))
 }
 
-pub(super) fn close(client: &Client, word: &str, args: &CloseArgs) -> Result<Report, Failure> {
-    let review = args
-        .why
-        .attach_to(client)
-        .post(&format!("/v1/reviews/{}/{word}", args.review), &json!({}))?;
+pub(super) fn clear(client: &Client, args: &CloseArgs) -> Result<Report, Failure> {
+    let path = format!("/v1/reviews/{}/clear", args.review);
+    let review = args.why.attach_to(client).post(&path, &json!({}))?;
+    Ok(Report::answered(render(&review)?, &review))
+}
+
+pub(super) fn confirm(client: &Client, args: &ConfirmArgs) -> Result<Report, Failure> {
+    let (path, mut body) = (format!("/v1/reviews/{}", args.close.review), ConfirmReview::default());
+    if let Some(amount) = &args.refund {
+        let review: Response<Review> = client.get(&path)?;
+        let paid = review.payment.as_ref();
+        let paid = paid.ok_or_else(|| Failure::usage("this review has no payment to refund"))?;
+        let currency = parse_currency(&paid.currency).map_err(Failure::lacks)?;
+        body.refund_minor = Some(parse_amount(amount, currency).map_err(Failure::usage)?.minor());
+    }
+    let review = args.close.why.attach_to(client).post(&format!("{path}/confirm"), &body)?;
     Ok(Report::answered(render(&review)?, &review))
 }
 
@@ -84,13 +106,16 @@ fn render(review: &Review) -> Result<String, Failure> {
         paragraph("", &format!("{}: {matter}, {}", review.name, show_moment(review.created_at)));
     shown += &format!("  review   {}\n  account  {}\n", review.id, review.account);
     if let Some(payment) = &review.payment {
-        let sum =
-            show(payment.amount_minor, parse_currency(&payment.currency).map_err(Failure::lacks)?);
+        let currency = parse_currency(&payment.currency).map_err(Failure::lacks)?;
+        let sum = show(payment.amount_minor, currency);
         let whom = payment
             .to_name
             .as_ref()
             .map_or_else(|| payment.id.clone(), |name| format!("to {name}"));
         shown += &paragraph("  payment  ", &format!("{sum} {whom}"));
+        if let Some(refund) = &review.refund {
+            shown += &format!("  refunded {} {}\n", show(refund.amount_minor, currency), refund.id);
+        }
     }
     let why: Vec<&str> =
         review.rules.iter().map(|it| &*it.text).chain(review.note.as_deref()).collect();

@@ -3,7 +3,7 @@
 
 use super::collections::Collection;
 use super::rows::SqlStatement;
-use super::{Database, erase, if_migrated};
+use super::{Database, customer_details, erase, if_migrated};
 use crate::journal::StoreError;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_gateway_types::dto::complaints::{self as dto, CallStatus, Refusal, StaffNote};
@@ -15,6 +15,9 @@ pub const RETENTION_SECONDS: u64 = 90 * 86_400;
 
 /// The placeholder for a text of which only a recovery record is left.
 pub const LOST_TEXT: &str = "This text was lost in a restore: ask the customer.";
+
+/// The author of an answer that is a dispute's decision.
+const DECIDED_BY: &str = "Decided by a reviewer";
 
 /// Declined payment attempts, keyed by time and attempt id.
 const REFUSALS: Collection<Refusal> = Collection::of("refusal");
@@ -43,6 +46,15 @@ pub struct Call {
     /// The reply given to the customer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub answer: Option<StaffNote>,
+    /// The ID of the payment that the complaint is about, as the customer gave it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub payment: Option<String>,
+}
+
+impl Call {
+    pub fn is_waiting(&self) -> bool {
+        self.answer_by.is_some() && self.answer.is_none()
+    }
 }
 
 /// The recovery record of a complaint or call that needs an answer. It has no texts or logins,
@@ -85,6 +97,7 @@ impl Outline {
                 said: lost(self.created_at),
                 answer_by: Some(self.answer_by.clone()),
                 answer,
+                payment: None,
             },
             _ => return Ok(Vec::new()),
         };
@@ -109,6 +122,8 @@ impl From<Call> for dto::Call {
             said: it.said,
             answer_by: it.answer_by,
             answer: it.answer,
+            payment: it.payment,
+            dispute: None,
         }
     }
 }
@@ -161,9 +176,24 @@ pub fn save(db: &dyn Database, account: &CustomerId, complaint: &Call) -> Result
 }
 
 fn save_stmts(account: &CustomerId, complaint: &Call) -> Result<Vec<SqlStatement>, StoreError> {
-    let is_open = complaint.answer_by.is_some() && complaint.answer.is_none();
-    let (id, collection) = (complaint.id.as_bytes(), if is_open { WAITING } else { ANSWERED });
+    let id = complaint.id.as_bytes();
+    let collection = if complaint.is_waiting() { WAITING } else { ANSWERED };
     Ok(vec![WAITING.forgetting(id), collection.adding(id, Some(account.0), complaint)?])
+}
+
+/// Builds the statements that answer the complaint `id`, if there is one, with its dispute's decision. A
+/// revised decision replaces the answer.
+pub(super) fn decide_stmts(
+    db: &dyn Database,
+    id: &str,
+    (is_confirmed, at): (bool, u64),
+) -> Result<Vec<SqlStatement>, StoreError> {
+    let Some(call) = find(db, id)? else { return Ok(Vec::new()) };
+    let account = call.account.parse().map_err(|_| StoreError::invalid_row("complaint"))?;
+    let text = format!("The dispute was {}.", if is_confirmed { "upheld" } else { "dismissed" });
+    let answer = Some(StaffNote { at, by: DECIDED_BY.to_owned(), text });
+    let save = save_stmts(&account, &Call { answer, ..call })?;
+    Ok([vec![ANSWERED.forgetting(id.as_bytes())], save].concat())
 }
 
 pub fn find(db: &dyn Database, id: &str) -> Result<Option<Call>, StoreError> {
@@ -177,7 +207,8 @@ pub fn find(db: &dyn Database, id: &str) -> Result<Option<Call>, StoreError> {
 pub fn forget_outlines(db: &dyn Database) -> Result<(), StoreError> {
     for collection in [WAITING, ANSWERED] {
         for call in collection.all(db)? {
-            if call.answer.iter().chain([&call.said]).all(|it| it.text == LOST_TEXT) {
+            let written = call.answer.iter().filter(|it| it.by != DECIDED_BY);
+            if written.chain([&call.said]).all(|it| it.text == LOST_TEXT) {
                 collection.forget(db, call.id.as_bytes())?;
             }
         }
@@ -187,6 +218,12 @@ pub fn forget_outlines(db: &dyn Database) -> Result<(), StoreError> {
 
 pub fn waiting(db: &dyn Database) -> Result<Vec<Call>, StoreError> {
     WAITING.all(db)
+}
+
+/// Lists the calls of an account's owner that await an answer.
+pub fn waiting_for_owner(db: &dyn Database, account: &CustomerId) -> Result<Vec<Call>, StoreError> {
+    let accounts = customer_details::accounts(db, account)?;
+    WAITING.about_any(db, &Vec::from_iter(accounts.iter().map(|it| it.0)))
 }
 
 pub fn answered(db: &dyn Database) -> Result<Vec<Call>, StoreError> {

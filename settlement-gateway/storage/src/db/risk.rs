@@ -206,6 +206,8 @@ impl From<Review> for dto::Review {
             note: it.note,
             expires_at: it.until,
             closed: it.closed,
+            complainant: None,
+            refund: None,
         }
     }
 }
@@ -310,6 +312,11 @@ pub fn scored_invitations(
 pub fn review(db: &dyn Database, id: &str) -> Result<Option<Review>, StoreError> {
     HELD.get(db, id.as_bytes())?
         .map_or_else(|| SCORE_REVIEWS.get(db, id.as_bytes()), |it| Ok(Some(it)))
+}
+
+/// Returns the review of the complaint `id`, if that is a dispute.
+pub fn dispute(db: &dyn Database, id: &str) -> Result<Option<Review>, StoreError> {
+    Ok(SCORE_REVIEWS.get(db, id.as_bytes())?.filter(|it| it.matter == ReviewCause::Dispute))
 }
 
 /// Lists the reviews that affect, or once affected, an account's risk score. `None` selects all

@@ -1,5 +1,6 @@
 //! Customer support: declined payments, complaints and logged phone calls from customers.
 
+use super::risk::State;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -55,6 +56,14 @@ pub struct AnswerCall {
     pub text: String,
 }
 
+/// A request to make a complaint a dispute against the other party of a payment.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DisputeCall {
+    /// The ID of the disputed payment. Defaults to the one that the customer reported.
+    pub payment: Option<String>,
+}
+
 /// A staff member's note on a support call or complaint.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[schema(as = Noted)]
@@ -92,6 +101,12 @@ pub struct Call {
     /// The reply given to the customer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub answer: Option<StaffNote>,
+    /// The ID of the payment that the complaint is about.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub payment: Option<String>,
+    /// The status of its review, if the complaint is a dispute. The review has the same ID.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dispute: Option<State>,
 }
 
 /// Whether a support call or complaint awaits a reply.

@@ -328,8 +328,8 @@ pub enum State {
     /// The suspicion was dismissed. A held payment is released, and the customer's score is
     /// unaffected.
     Cleared,
-    /// The suspicion was confirmed. A held payment is refunded; a dispute or fraud flag counts
-    /// against the account's risk score for a year.
+    /// The suspicion was confirmed. A held or disputed payment is refunded. A dispute or fraud flag
+    /// counts against the account's risk score for a year.
     Confirmed,
     /// The held payment expired or was cancelled by the payer.
     Lapsed,
@@ -356,12 +356,37 @@ pub struct Review {
     pub payment: Option<ReviewedPayment>,
     /// The fraud rules that the payment triggered.
     pub rules: Vec<RuleMatch>,
-    /// The note entered by staff.
+    /// The note entered by staff, or else a dispute's complaint.
     pub note: Option<String>,
     /// When a held payment is refunded automatically, in Unix seconds.
     pub expires_at: Option<u64>,
     /// When the review was closed, in Unix seconds.
     pub closed: Option<u64>,
+    /// The account whose complaint a dispute is. The complaint has the same ID.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub complainant: Option<String>,
+    /// The refund that a dispute has made.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refund: Option<DisputeRefund>,
+}
+
+/// The refund of a disputed payment.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct DisputeRefund {
+    /// The refund's ID.
+    pub id: String,
+    /// The amount, in minor units.
+    pub amount_minor: u64,
+}
+
+/// A request to confirm a review.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ConfirmReview {
+    /// For a dispute against a payee, the amount to refund, in minor units. Defaults to everything not
+    /// yet refunded. With 0, no money moves.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refund_minor: Option<u64>,
 }
 
 /// A payment under risk review.

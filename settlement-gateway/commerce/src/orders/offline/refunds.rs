@@ -125,7 +125,11 @@ pub(crate) async fn list(
     Ok(all)
 }
 
-async fn read(app: &Service, by: Option<&Customer>, refund: &Refund) -> Result<dto::Refund, Problem> {
+async fn read(
+    app: &Service,
+    by: Option<&Customer>,
+    refund: &Refund,
+) -> Result<dto::Refund, Problem> {
     refunds::find(app, by, &PaymentId(refund.reference()).to_string()).await
 }
 

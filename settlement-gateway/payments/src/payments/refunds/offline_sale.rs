@@ -40,7 +40,8 @@ pub async fn create(
 ) -> Result<dto::Refund, Problem> {
     detail::find(app, by, &entry.to_string()).await?;
     let (notes, recalled) = (Notes::new(&body, None)?, decode_entries(&body.entries)?);
-    let found = app.bank.ask(move |bank| bank.refundable(&entry).map(|it| (is_lost(bank, &it), it)));
+    let found =
+        app.bank.ask(move |bank| bank.refundable(&entry).map(|it| (is_lost(bank, &it), it)));
     let may_refund = |(is_lost, sale): &(bool, Refundable)| {
         by.is_none_or(|me| *is_lost && me.all_accounts().contains(&sale.payee))
     };
@@ -65,7 +66,11 @@ pub async fn create(
     let made = made.filter(|it| it.entry == entry.0);
     let made = made.ok_or_else(|| keyed::used("a refund of another payment"))?;
     let asked = (made.kind == RefundKind::Amount).then_some(made.minor);
-    keyed::compare("refund", PaymentId(reference), &[("amount_minor", asked == body.amount_minor)])?;
+    keyed::compare(
+        "refund",
+        PaymentId(reference),
+        &[("amount_minor", asked == body.amount_minor)],
+    )?;
     read::find(app, by, &PaymentId(reference).to_string()).await
 }
 
@@ -95,14 +100,18 @@ async fn post(
         me.account(Some(&sale.payee.to_string()))?;
         for &(part, _) in &sale.parts {
             if detail::refunds_of(app, part).await?.len() >= PARTS_MAX.into() {
-                return refuse(&format!("this payment already has the maximum of {PARTS_MAX} refunds"));
+                return refuse(&format!(
+                    "this payment already has the maximum of {PARTS_MAX} refunds"
+                ));
             }
         }
         let minor = request.amount.unwrap_or(sale.left()).minor();
         enforce::check_refund(app, me, request.key, (sale.payer, minor)).await?;
     }
     let instruction = Instruction::sale_refund(by, request, [sale.payee, sale.payer]);
-    let Err(error) = Instruction { recalled, ..instruction }.post(app).await? else { return Ok(()) };
+    let Err(error) = Instruction { recalled, ..instruction }.post(app).await? else {
+        return Ok(());
+    };
     match error {
         AskBankError::Refused(HandleError::Operate(OperateError::Funds(account))) => {
             Err(insufficient_funds().short_of(account))

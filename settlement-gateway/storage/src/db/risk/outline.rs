@@ -2,7 +2,7 @@
 //! again if a restore lost them.
 
 use super::{OPEN, Review, SCORE_REVIEWS, save_review_stmts};
-use crate::db::complaints::LOST_TEXT;
+use crate::db::complaints::{LOST_TEXT, decide_stmts};
 use crate::db::rows::SqlStatement;
 use crate::db::{Database, erase};
 use crate::journal::StoreError;
@@ -34,18 +34,23 @@ impl ReviewOutline {
         Self { decision: Some((is_confirmed, at)), ..self }
     }
 
-    /// Builds the statements that store the decision, and the review if a restore has lost it.
+    /// Builds the statements that store the decision, and the review if a restore has lost it. A
+    /// dispute's decision also answers its complaint.
     pub fn store_stmts(&self, db: &dyn Database) -> Result<Vec<SqlStatement>, StoreError> {
         let mut review = match SCORE_REVIEWS.get(db, self.id.as_bytes())? {
             Some(stored) if self.decision.is_some() => stored,
             None if !erase::is_erased(db, &self.account)? => self.to_review(),
             _ => return Ok(Vec::new()),
         };
+        let mut all = Vec::new();
         if let Some((is_confirmed, at)) = self.decision {
             review.state = if is_confirmed { State::Confirmed } else { State::Cleared };
             review.closed = Some(at);
+            if self.cause == ReviewCause::Dispute {
+                all = decide_stmts(db, &self.id, (is_confirmed, at))?;
+            }
         }
-        save_review_stmts(&review)
+        Ok([all, save_review_stmts(&review)?].concat())
     }
 
     fn to_review(&self) -> Review {
