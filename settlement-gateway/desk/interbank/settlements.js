@@ -50,7 +50,7 @@ export const terms = (it) => [
 /** Returns the name of the text that says what happens next. @param {Settlement} it */
 function nextStep({ direction, status, needs_action: needsAction }) {
   if (direction === "none") return "settlement-next-none";
-  if (status === "settled") return "settlement-next-settled";
+  if (status === "settled" || status === "closed") return `settlement-next-${status}`;
   return `settlement-next-${direction}-${direction === "pay" && !needsAction ? "sent" : status}`;
 }
 

@@ -4,6 +4,7 @@
 mod advances;
 mod aliases;
 mod complaints;
+mod disputes;
 mod issuers;
 mod offline_orders;
 mod orders;

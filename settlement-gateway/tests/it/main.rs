@@ -31,6 +31,7 @@ mod deeds;
 mod deploy;
 mod desk;
 mod devices;
+mod disputes;
 mod drain;
 mod due;
 mod engines;

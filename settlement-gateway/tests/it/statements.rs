@@ -307,7 +307,8 @@ fn repeated_payment_problem_report_creates_one_complaint() {
         let calls = bank.read("/v1/calls");
         let [call] = items(&calls["calls"]) else { panic!("{calls}") };
         assert_eq!([&call["id"], &call["account"]], [&first["id"], &json!(account)]);
-        assert_eq!(call["said"]["text"], format!("Charged twice\n\nPayment {}", "ab".repeat(32)));
+        assert_eq!(call["said"]["text"], "Charged twice");
+        assert_eq!(call["payment"], "ab".repeat(32));
         assert_eq!(report(" ").0, 400);
         assert_eq!(asha.post("/v1/payments/x/problems", &json!({ "text": "a" })).0, 404);
         for number in 2..=10 {

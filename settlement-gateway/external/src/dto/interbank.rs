@@ -111,7 +111,8 @@ pub struct InterbankSettlement {
     pub sent_minor: u64,
     /// The total that the paid bank has confirmed from its own statement.
     pub received_minor: u64,
-    /// `due`, `sent`, `short` or `settled`.
+    /// `due`, `sent`, `short` or `settled`. A former member's is `closed` once its debt is booked or
+    /// written off.
     pub status: String,
     /// Whether this bank has to make a transfer, or to look for one on its statement.
     pub needs_action: bool,

@@ -74,9 +74,7 @@ pub(super) async fn describe(app: &Service, peer: &Peer) -> Result<Member, Probl
             is_agreed: theirs.map(|it| it == [due_from_minor, due_to_minor]),
         });
     }
-    // Banks settle the difference, which leaves equal dues on both sides.
-    let is_in_debt =
-        peer.is_removed() && positions.iter().any(|it| it.due_from_minor > it.due_to_minor.max(0));
+    let is_in_debt = peer.is_removed() && positions.iter().any(|it| it.due_from_minor > 0);
     let error = error.or(is_in_debt.then(|| {
         "it is no longer a member, and still owes money: collect it, or write it off".to_owned()
     }));

@@ -14,14 +14,19 @@ use hundi_gateway_service::{Service, amount, validate};
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::staff::Role::Admin;
+use hundi_journal::clearing::Position;
 use hundi_journal::input::{Operation, OperationKind};
 use hundi_ledger::id::BankNumber;
+use hundi_ledger::money::Currency;
 use hundi_service::money::{parse_currency, show};
 use serde::Deserialize;
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::MutexGuard;
 use utoipa::IntoParams;
+
+type Positions = BTreeMap<Currency, Position>;
 
 const LINE_CHARS_MAX: usize = 140;
 
@@ -44,7 +49,7 @@ pub(super) fn commands() -> Vec<Command> {
 #[derive(Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 struct Filter {
-    /// List only the instructions that are not settled, or with `false` only the others.
+    /// List only the instructions that are not settled or closed, or with `false` only the others.
     open: Option<bool>,
     /// List only this member's.
     bank: Option<u16>,
@@ -62,8 +67,10 @@ async fn list(
     let mut settlements = Vec::new();
     for peer in peers {
         let windows = logs::windows(&app, peer).await?;
-        let wanted = |it: &Settlement| filter.open.is_none_or(|open| open == (it.remaining() > 0));
-        settlements.extend(windows.all().filter(wanted).map(|it| render(&app, peer, &it)));
+        let positions = exchange::positions(&app, peer).await?;
+        let is_open = |it: &Settlement| it.remaining() > 0 && !is_closed(peer, it, &positions);
+        let wanted = windows.all().filter(|it| filter.open.is_none_or(|open| open == is_open(it)));
+        settlements.extend(wanted.map(|it| render(&app, peer, &it, &positions)));
     }
     settlements.sort_by_key(|it| (Reverse(it.created_at), it.bank, Reverse(it.window)));
     let next = page.cut(&mut settlements, |it| it.id.clone())?;
@@ -92,7 +99,7 @@ async fn find<'a>(
 
 async fn get(Call { app, at, .. }: Call) -> Result<InterbankSettlement, Problem> {
     let (peer, _, settlement) = find(&app, &at).await?;
-    Ok(render(&app, peer, &settlement))
+    Ok(render(&app, peer, &settlement, &exchange::positions(&app, peer).await?))
 }
 
 async fn confirm(call: Call, body: TransferConfirmation) -> Result<InterbankSettlement, Problem> {
@@ -133,7 +140,7 @@ async fn confirm(call: Call, body: TransferConfirmation) -> Result<InterbankSett
         job::release(app, peer).await?;
     }
     peer.wake.notify_one();
-    Ok(render(app, peer, &settlement))
+    Ok(render(app, peer, &settlement, &exchange::positions(app, peer).await?))
 }
 
 fn check(peer: &Peer, settlement: &Settlement, new: &Confirmation) -> Result<(), Problem> {
@@ -217,9 +224,23 @@ pub async fn admit_manual<'a>(
     Ok(Some(progress))
 }
 
-fn render(app: &Service, peer: &Peer, settlement: &Settlement) -> InterbankSettlement {
+/// Whether the instruction is a former member's, and staff have since booked or written off its debt.
+fn is_closed(peer: &Peer, settlement: &Settlement, positions: &Positions) -> bool {
+    let position = positions.get(&settlement.currency).copied().unwrap_or_default();
+    let owed = settlement.payer().map(|side| [position.due_to, position.due_from][side]);
+    peer.is_removed() && settlement.remaining() > 0 && owed.is_some_and(|it| it <= 0)
+}
+
+fn render(
+    app: &Service,
+    peer: &Peer,
+    settlement: &Settlement,
+    positions: &Positions,
+) -> InterbankSettlement {
+    let status =
+        if is_closed(peer, settlement, positions) { "closed" } else { settlement.status() };
     let (banks, payer) = ([app.number, peer.member.bank], settlement.payer());
-    let ([due_to_minor, due_from_minor], status) = (settlement.debts, settlement.status());
+    let [due_to_minor, due_from_minor] = settlement.debts;
     InterbankSettlement {
         id: settlement.id(banks),
         bank: peer.member.bank.0,

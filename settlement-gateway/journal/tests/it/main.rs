@@ -2,6 +2,7 @@
 //! adversarial input, and invariants under random actions.
 #![allow(clippy::unwrap_used, missing_docs, unreachable_pub)]
 
+mod account_refunds;
 mod advances;
 mod adversary;
 mod ageing;

@@ -390,6 +390,9 @@ fn new_phone_refunds_an_earlier_sale_once_and_within_its_total() {
         assert_eq!(refund(&shop, "f", None)["total_returned_minor"], 500);
         assert_eq!(refund(&shop, "g", None)["code"], "returned");
         assert_eq!(shop.read(&path)["refunds"].as_array().unwrap().len(), 4);
+        // The old phone has signed another refund from its limit, which arrives only now.
+        let late = old.refund(&asha, first.id, 100, true);
+        assert_eq!(staff.submit(&[late.item])[0]["outcome"], "rejected_refund");
         assert_eq!(balance(staff, &hers), before + 450);
         audited(staff);
     });

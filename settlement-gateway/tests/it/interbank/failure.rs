@@ -43,6 +43,10 @@ fn removed_member_stays_suspended_and_its_debt_is_written_off() {
         assert_eq!(debits(&ours.staff, "INR", ["interbank_losses:1", "due_from:1"]), [11_000, 0]);
         let report = crate::monthly_report::this_month(&ours.staff);
         assert_eq!(report["currencies"]["INR"]["losses"]["interbank_minor"], 11_000);
+        assert!(ours.open_settlements().is_empty());
+        let listed = ours.staff.read("/v1/interbank-settlements?open=false");
+        assert_eq!(listed["settlements"][0]["status"], "closed");
+        assert_eq!(ours.command(&["clearing", "members"])["members"][0]["error"], json!(null));
         let day = &midday_zone().moment(ours.clock.now())[..10];
         ours.staff.read(&format!("/v1/days/{day}"));
     });

@@ -1,5 +1,5 @@
-//! Browser test of risk controls: an offline limit set by the risk score, and a payment held for
-//! review.
+//! Browser test of risk controls: an offline limit set by the risk score, a payment held for
+//! review, and its dispute.
 
 use super::{SCREEN, click_link, log_in_staff};
 use crate::phones::save_screenshot;
@@ -87,4 +87,34 @@ fn staff_see_risk_based_limit_and_release_held_payment() {
     act("Release payment");
     let paid: Value = bank.client().get(&format!("/v1/accounts/{shop}")).unwrap();
     assert_eq!(paid["balance_minor"], 7_000);
+
+    // Asha complains, and gets part of it back.
+    let hers = bank.client().get::<Value>("/v1/reviews").unwrap()["reviews"][0]["account"].take();
+    let hers = hers.as_str().unwrap();
+    let reviews: Value = bank.client().get(&format!("/v1/reviews?account={hers}")).unwrap();
+    let held = reviews["reviews"].as_array().unwrap().iter().find(|it| it["matter"] == "held");
+    let complaint =
+        json!({ "text": "No tea came", "is_complaint": true, "answer_by": "2099-01-01" });
+    post(&format!("/v1/accounts/{hers}/calls"), complaint);
+    let show_complaints =
+        || meera.run(&format!("location.hash = '#/customers/{hers}/calls'")).unwrap();
+    show_complaints();
+    click_link(&meera, "Open dispute");
+    meera.write("#field-payment", held.unwrap()["id"].as_str().unwrap()).unwrap();
+    act("Open dispute");
+    show_complaints();
+    meera.sees("against Ravi's Tea").unwrap();
+    save_screenshot(&meera, "desk-dispute");
+    click_link(&meera, "Confirm and refund");
+    meera.write("#field-refund_minor", "30").unwrap();
+    meera.sees("Ravi's Tea pays Asha ₹30.00").unwrap();
+    save_screenshot(&meera, "desk-dispute-refund");
+    act("Confirm dispute");
+    let waiting: Value = bank.client().get("/v1/change-requests?state=waits").unwrap();
+    let request = waiting["deeds"][0]["id"].as_str().unwrap();
+    post(&format!("/v1/change-requests/{request}/second"), json!({ "agree": true }));
+    show_complaints();
+    meera.sees("₹30.00 refunded").unwrap();
+    meera.sees("The dispute was upheld").unwrap();
+    save_screenshot(&meera, "desk-dispute-decided");
 }
