@@ -9,7 +9,7 @@ import { say } from "/desk/words.js";
 /** Each state of a link or settlement, with its mark and style. @type {Record<string, string[]>} */
 const MARKS = {
   connecting: ["◔", "waits"], up: ["●", "done"], down: ["✕", "refused"], conflict: ["!", "refused"], suspended: ["✕", "refused"],
-  removed: ["–", ""], due: ["○", "waits"], sent: ["◔", "waits"], short: ["!", "refused"], settled: ["✓", "done"],
+  removed: ["–", ""], due: ["○", "waits"], sent: ["◔", "waits"], short: ["!", "refused"], settled: ["✓", "done"], closed: ["✓", "done"],
 };
 
 /** @param {string} state @param {string} text */

@@ -58,7 +58,7 @@ function nextStep({ direction, status, needs_action: needsAction }) {
 function Body({ settlement: it }) {
   const { id, currency, direction } = it;
   const isTransfer = direction !== "none";
-  const canConfirm = isTransfer && it.status !== "settled" && remainder(it) > 0;
+  const canConfirm = isTransfer && !["settled", "closed"].includes(it.status) && remainder(it) > 0;
   // A receipt's amount is left empty, so that it is copied from the statement.
   const form = to(["do", "settlement-confirm"], { settlement: id, currency, amount_minor: direction === "pay" ? typedSum(remainder(it), currency) : "" });
   return html`<p class="where"><${SettlementState} settlement=${it} /></p>
