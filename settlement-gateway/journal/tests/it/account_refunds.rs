@@ -101,7 +101,7 @@ fn refusal_returns_only_the_rest_also_in_a_rebuild() {
     assert!(refund(&mut world, &made, 2, Some(1)).is_err());
     world.check();
 
-    let mut bank = Bank::new(network(), BANK, Profile::default());
+    let mut bank = Bank::new(network(), BANK, Profile::default()).unwrap();
     assert_eq!(rebuild(&mut bank, &world, &[&made.item, &refusal]), []);
     assert_eq!(held(&bank), [30, 0]);
 }
@@ -110,7 +110,7 @@ fn refusal_returns_only_the_rest_also_in_a_rebuild() {
 fn account_refund_counts_against_a_sale_that_returns_after_it() {
     let Sale { mut world, payer, shop, mut shop_log, made } = sale();
     refund(&mut world, &made, 1, Some(20)).unwrap();
-    let mut bank = Bank::new(network(), BANK, Profile::default());
+    let mut bank = Bank::new(network(), BANK, Profile::default()).unwrap();
     rebuild(&mut bank, &world, &[]);
     let submit = |bank: &mut Bank, made: &Made| {
         let input = Input::Submit { items: vec![made.item.clone()] };

@@ -2,6 +2,7 @@
 
 use crate::cli::account_arg;
 use crate::cli::why::{self, AuditReason};
+use anyhow::anyhow;
 use clap::Args;
 use hundi_gateway_types::base::format::show_moment;
 use hundi_gateway_types::dto::risk::{
@@ -76,7 +77,8 @@ pub(super) fn confirm(client: &Client, args: &ConfirmArgs) -> Result<Report, Fai
     if let Some(amount) = &args.refund {
         let review: Response<Review> = client.get(&path)?;
         let paid = review.payment.as_ref();
-        let paid = paid.ok_or_else(|| Failure::usage("this review has no payment to refund"))?;
+        let paid =
+            paid.ok_or_else(|| Failure::usage(anyhow!("this review has no payment to refund")))?;
         let currency = parse_currency(&paid.currency).map_err(Failure::lacks)?;
         body.refund_minor = Some(parse_amount(amount, currency).map_err(Failure::usage)?.minor());
     }
