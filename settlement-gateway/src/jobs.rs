@@ -15,8 +15,8 @@ pub(crate) mod write_probe;
 
 use hundi_gateway_commerce::orders;
 use hundi_gateway_external::{external, interbank};
-use hundi_gateway_payments::offline::villages;
 use hundi_gateway_operations::{events, payouts, reports, system};
+use hundi_gateway_payments::offline::villages;
 use hundi_gateway_payments::payments::sweeps;
 use hundi_gateway_payments::risk;
 use hundi_gateway_service::jobs::Job;

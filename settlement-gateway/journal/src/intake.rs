@@ -37,7 +37,7 @@ enum Answer {
         duplicate: bool,
     },
     /// A payment settled in one event (the fast path). Its outcome can have changed since only if
-    /// it was reloaded into memory.
+    /// it was reloaded into memory, or returned.
     Paid {
         id: Hash,
     },
@@ -175,7 +175,9 @@ impl Work<'_> {
         self.out.verdicts = answer_all(count, |at| match answers[at].take() {
             Some(Answer::Given(verdict)) => verdict,
             Some(Answer::Entry { id, duplicate }) => self.verdict_on(id, duplicate),
-            Some(Answer::Paid { id }) if self.state().entries.contains_key(&id) => {
+            Some(Answer::Paid { id })
+                if self.has_returned || self.state().entries.contains_key(&id) =>
+            {
                 self.verdict_on(id, false)
             }
             Some(Answer::Paid { id: entry }) => {

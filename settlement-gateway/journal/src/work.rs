@@ -77,6 +77,8 @@ pub(crate) struct Work<'a> {
     /// The lowest offline limit declined for the last requesting device, cached so that consecutive
     /// requests need one lookup.
     pub(crate) refused: Option<(PublicKey, Amount)>,
+    /// Whether this call has returned a payment.
+    pub(crate) has_returned: bool,
     /// Entries reloaded from history since the last event.
     read_back: EntryCache,
     entropy: [u8; 32],
@@ -101,6 +103,7 @@ impl<'a> Work<'a> {
             requesters: BTreeSet::new(),
             reading: None,
             refused: None,
+            has_returned: false,
             read_back: EntryCache::default(),
             entropy,
             drawn: 0,

@@ -116,6 +116,7 @@ impl Work<'_> {
         entry: &EntryState,
         way_back: Option<Transaction>,
     ) {
+        self.has_returned = true;
         self.release_return(id);
         let recovered = way_back.iter().flat_map(|transaction| {
             let currency = transaction.currency();

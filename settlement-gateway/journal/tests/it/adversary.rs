@@ -363,6 +363,15 @@ fn undecryptable_payment_is_rejected_after_grace_period() {
 }
 
 #[test]
+fn payment_that_arrives_with_its_refusal_is_answered_as_returned() {
+    let (mut world, payer, mut log, payee) = market();
+    let made = log.pay(&payer, &payee, 10);
+    let verdicts = world.submit(&[&made.item, &receipt(&payee, &made, RefusedDeclined, 0)]);
+    let is_returned = matches!(verdicts[0], Verdict::Decided { outcome: Outcome::Returned, .. });
+    assert!(is_returned && world.held(2) == 0, "{verdicts:?}");
+}
+
+#[test]
 fn payee_refusal_overrides_acceptance_in_any_order() {
     for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
         let (mut world, payer, mut log, payee) = market();
