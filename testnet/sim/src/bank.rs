@@ -19,6 +19,7 @@ use hundi_journal::news::Cursor;
 use hundi_journal::output::{Notification, Outputs};
 use hundi_journal::rebuild::Missing;
 use hundi_ledger::id::{AuthorId, BankNumber, Hash, PublicKey, Serial};
+use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::network::Network;
 use hundi_ledger::record::sign;
@@ -254,10 +255,12 @@ impl BankHost {
     fn store(&mut self, now: u64, outputs: Outputs, mut answers: Vec<Answer>, trace: &mut Trace) {
         trace.hash_value(&outputs);
         let outcomes = recorder::outcomes(&outputs, now);
-        // A later item of the same submission may have changed a verdict's outcome.
+        // The rest of the commit may have changed a verdict's outcome. Only a settled entry returns.
+        let [settled, returned] = [Outcome::Settled, Outcome::Returned].map(|it| Some(it as u8));
         answers.retain(|said| {
-            let mut own = outcomes.iter().rev().filter(|it| it.entry == said.entry).skip(1);
-            !own.any(|it| it.outcome == said.outcome)
+            let mut own = outcomes.iter().rev().filter(|it| it.entry == said.entry);
+            let last = own.next().and_then(|it| it.outcome);
+            (said.outcome, last) != (settled, returned) && !own.any(|it| it.outcome == said.outcome)
         });
         let events = outputs.events.len();
         self.journal.events.extend(outputs.events);
