@@ -212,7 +212,7 @@ export function Confirm({ own, uri, asked, typed, balance, payments, credits, co
       ${asked.amount_minor
         ? html`<${Sum} minor=${asked.amount_minor} currency=${currency} />`
         : html`<label>${say("how-much", { currency: sign(currency) })}<input class="large" inputmode="none" value=${sum} onInput=${(it) => setSum(it.target.value)} /></label>`}
-      ${cover?.agent ? html`<p class="lead">${say("cash-in-first")}</p>` : asked.memo && html`<p>${memoOf(asked)}</p>`}
+      ${cover?.agent ? canPay && html`<p class="lead">${say("cash-in-first")}</p>` : asked.memo && html`<p>${memoOf(asked)}</p>`}
       ${isPoster && !isCash && html`<input name="note" aria-label=${say("what-for")} placeholder=${say("what-for")} maxlength="60" value=${note} onInput=${(it) => setNote(it.target.value)} />`}
       ${isPoster && !isKept && !isFull() && html`<label class="tick"><input type="checkbox" checked=${keeps} onChange=${(it) => setKeeps(it.target.checked)} />${say("keep")}</label>`}
       <p class="soft small">${isAsking ? !choice.isPending && say("joining") : isOnline ? !(isMinor && readsReceipts(uri)) && say(readsReceipts(uri) && !(member && isPoster) ? "online-why" : "online-older") : canPay && after} ${isOnline && account?.asks_place && say("place-why")}</p>
