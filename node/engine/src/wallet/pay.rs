@@ -102,7 +102,8 @@ impl Wallet {
     }
 
     /// Returns the parts of a payment that `grant` could pay alone. That would forfeit the rest of
-    /// an older half until the next renewal, so a phone with long halves spends that rest first.
+    /// an older half until the next renewal, so a phone with long halves or an advance spends that
+    /// rest first.
     fn use_remainder(
         &self,
         step: &Step<'_>,
@@ -110,10 +111,14 @@ impl Wallet {
         grant: &Grant,
         whole: Amount,
     ) -> Vec<(Grant, Amount)> {
-        if grant.ordinary_seconds() > HALF_SECONDS && (Part { place: 0, whole }).written().is_some()
+        let has_advance = self.advance_view().is_binding;
+        if (has_advance || grant.ordinary_seconds() > HALF_SECONDS)
+            && (Part { place: 0, whole }).written().is_some()
         {
             let parts = self.parts_for(replica, step, whole, step.now());
-            let are_halves = parts.len() == 2 && parts.iter().all(|(grant, _)| grant.is_half());
+            // An advance's halves come on top of the two that the phone had.
+            let are_halves =
+                (has_advance || parts.len() == 2) && parts.iter().all(|(grant, _)| grant.is_half());
             if are_halves && sum(parts.iter().map(|(_, part)| *part)) == whole {
                 return parts;
             }
