@@ -114,7 +114,7 @@ fn account_refund_counts_against_a_sale_that_returns_after_it() {
     rebuild(&mut bank, &world, &[]);
     let submit = |bank: &mut Bank, made: &Made| {
         let input = Input::Submit { items: vec![made.item.clone()] };
-        bank.handle(START, made.id.0, input, &keys(BANK)).unwrap();
+        drop(bank.handle(START, made.id.0, input, &keys(BANK)).unwrap());
         bank.entry(&made.id).unwrap().standing.outcome().unwrap()
     };
     assert_eq!(submit(&mut bank, &made), Outcome::Settled);
