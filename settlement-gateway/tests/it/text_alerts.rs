@@ -188,7 +188,7 @@ fn sale_is_texted_once_in_whatever_order_its_parts_arrive() {
         for order in [[0, 1, 2], [2, 0, 1], [0, 2, 1], [1, 2, 0]] {
             let (parts, mut texted) = (asha.pay_in_parts(&ravi, [300, 200, 100]), Vec::new());
             for at in order {
-                bank.submit(&[parts[at].item.clone()]);
+                bank.submit(std::slice::from_ref(&parts[at].item));
                 texted.extend(site.amounts_so_far(bank, &hers));
             }
             assert_eq!(texted, ["6.00"], "{order:?}");
