@@ -94,7 +94,7 @@ fn dispute_refunds_only_what_a_payee_has_and_only_once() {
         );
         assert_eq!(confirm(bank, &path, None)["code"], "funds");
         assert_eq!(confirm(bank, &path, Some(1_001))["code"], "returned");
-        assert_eq!(bank.post(&path, &json!({ "refund_minor": -1 })).0, 400);
+        assert_eq!(bank.post(&path, &json!({ "refund_minor": -1 })).0, 422);
         assert_eq!(bank.read("/v1/calls")["calls"][0]["dispute"], "open");
 
         let without_money =

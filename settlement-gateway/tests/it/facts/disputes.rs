@@ -14,9 +14,9 @@ fn disputes_refund_nothing_again_after_a_restore() {
         (open(&bank, "Ravi", 1, 900, 900), open(&bank, "Asha", 2, 900, 900));
     let online = payer.move_by("a", "/v1/payments", &json!({ "to": his, "amount_minor": 500 })).1;
     let early = dispute(&bank, &his, text(&online["id"]));
-    site.back_up();
     let sale = asha.pay(&shop, 500);
-    bank.submit(std::slice::from_ref(&sale.item));
+    bank.submit(&[sale.item]);
+    site.back_up();
     let late = dispute(&bank, &shops, &sale.id.to_string());
     for path in [&early, &late] {
         let id = path.split('/').nth(3).unwrap();
@@ -25,7 +25,6 @@ fn disputes_refund_nothing_again_after_a_restore() {
         assert_eq!(review["refund"]["amount_minor"], 300);
     }
     site.survives(|bank, _| {
-        bank.submit(std::slice::from_ref(&sale.item));
         for (path, complainant) in [(&early, &hers), (&late, &ashas)] {
             let review = confirm(bank, path, None);
             assert_eq!([&review["status"], &review["complainant"]], ["confirmed", complainant]);

@@ -168,7 +168,9 @@ fn is_about(value: &Value, ids: &[String]) -> bool {
     // An account holder's own record has a KYC tier, and names its subject as `id`.
     let holder =
         &value[if value["tier"].is_u64() && value["id"].is_string() { "id" } else { "holder" }];
-    ids.iter().any(|id| value["account"] == *id || *holder == *id)
+    // A dispute quotes its complaint.
+    let subjects = [&value["account"], holder, &value["complainant"]];
+    ids.iter().any(|id| subjects.iter().any(|it| it.as_str() == Some(id.as_str())))
 }
 
 fn redact_own(request: &mut ChangeRequest) {
