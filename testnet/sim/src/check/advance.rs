@@ -78,6 +78,10 @@ impl World {
         let number = self.hosts[self.bank_of(node) as usize].number;
         let is_current = !self.truth.contradicting.contains(&number) || self.script.is_some();
         let Some(shop) = self.borrower(node).filter(|_| is_current) else { return };
+        // Once the offer and the loan have ended, her grants hold no credit, like anybody's.
+        if shop.bank.advances().get(&shop.device.key).is_none_or(|it| it.exposure().is_zero()) {
+            return;
+        }
         let (Some(position), Some(paid)) =
             (shop.position(), shop.history.iter().find(|it| it.id == *id))
         else {
