@@ -228,13 +228,18 @@ impl World {
                 self.report_violation(Invariant::Durable, format!("node {node}: {}", error.0));
             }
             Ok(loaded) => {
-                let same = opened.status() == loaded.status()
+                let (fast, full) = (opened.status(), loaded.status());
+                // A wallet that has stopped as a copy keeps decided entries, which a full load may be
+                // the first to compare with its twin's.
+                let proves_itself = fast.stopped
+                    && full.stopped
+                    && full.author.is_some_and(|it| full.proven.contains(&it))
+                    && fast.author.is_some_and(|it| !fast.proven.contains(&it));
+                let same = (fast == full || proves_itself)
                     && opened.history(&device.disk) == loaded.history(&device.disk);
                 if !same {
                     let what = format!(
-                        "node {node} starts from summaries as {:?} and in full as {:?}",
-                        opened.status(),
-                        loaded.status()
+                        "node {node} starts from summaries as {fast:?} and in full as {full:?}"
                     );
                     self.report_violation(Invariant::Convergence, what);
                 }
