@@ -46,7 +46,7 @@ export function CallsOf({ owner: { account } }) {
   const [answers, setAnswers] = useState();
   const waits = (call) => call.answer_by && !call.answer;
   const open = asked.data?.calls.find((it) => it.id === answers && waits(it));
-  const said = ({ text, by, at }) => html`<blockquote><p class="written">${text}</p><footer class="soft">${called(staff, by)}, <${Moment} at=${at} /></footer></blockquote>`;
+  const said = ({ text, by, at }) => html`<blockquote><p class="written">${text}</p><footer class="soft">${by && `${called(staff, by)}, `}<${Moment} at=${at} /></footer></blockquote>`;
   const more = (typed, type) => html`<div class="filter">
     <label class="tick"><input id="field-complaint" type="checkbox" checked=${typed.isComplaint}
       onChange=${({ target: { checked } }) => type({ isComplaint: checked, day: typed.day || (checked ? addDays(today(), USUAL_DAYS) : "") })} />${say("is-complaint")}</label>
