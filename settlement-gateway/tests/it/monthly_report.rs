@@ -166,6 +166,7 @@ fn command_shows_and_exports_the_report() {
     fs::remove_file(&file).unwrap();
     json(&dir, &export);
     let csv = fs::read_to_string(&file).unwrap();
+    assert_eq!(bank.download(&format!("/v1/monthly-reports/{month}/csv")), csv.as_bytes());
     for line in [
         "Volumes,Offline payments,1,12.50,INR",
         "Exposure,Reserved for offline limits,,7.51,INR",

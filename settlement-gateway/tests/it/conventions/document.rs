@@ -28,7 +28,7 @@ const VALUES: [&str; 7] = [
     // Reports, computed on request or for a day.
     "Day FamilyDigest ModelComparison OtherBank Peer RailReconciliation Settlement ViewSummary \
      VillageDetail VillageSummary",
-    "GeneralLedgerEntries RailAccount RailLine RailStatement",
+    "GeneralLedgerEntries MonthlyReport RailAccount RailLine RailStatement",
     // Results of a look-up or an upload.
     "FoundPayee OfflineSubmission PaymentIds",
     // A rebuild derives its tasks, and a debt is one too.

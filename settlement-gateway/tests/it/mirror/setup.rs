@@ -52,9 +52,9 @@ fn rules_apply_only_if_they_are_asked_for_and_known() {
     assert!(!fs::read_to_string(dir.join("gateway.toml")).unwrap().contains("currency_limits"));
 }
 
-/// The tests of `hundi-town` check that a real wallet obeys the same limits.
+/// The tests of `hundi-town` check that a real wallet obeys both limits.
 #[test]
-fn bank_with_indias_rules_settles_nothing_beyond_them() {
+fn bank_with_indias_rules_settles_nothing_beyond_the_total() {
     let parent = tempfile::tempdir().unwrap();
     let (said, dir) = set_up(parent.path(), &["--rules", "India"]);
     assert!(said.contains("at most 500 INR at once and 2,000 INR in all"), "{said}");
@@ -74,7 +74,8 @@ fn bank_with_indias_rules_settles_nothing_beyond_them() {
         let items = Vec::from_iter(amounts.iter().map(|it| phone.pay(&shop, *it).item));
         Vec::from_iter(bank.submit(&items).iter().map(|it| it["outcome"] == "settled"))
     };
-    assert_eq!(outcomes(2, &[50_001]), [false]);
     assert_eq!(outcomes(3, &[50_000, 50_000, 50_000, 50_000, 1]), [true, true, true, true, false]);
     assert_eq!(balance(&bank, &account), 200_000);
+    // As the manual warns, only the two wallets enforce the maximum for one payment.
+    assert_eq!(outcomes(2, &[50_001]), [true]);
 }
