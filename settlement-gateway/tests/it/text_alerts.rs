@@ -389,6 +389,8 @@ fn restore_from_the_mirror_repeats_nothing_and_alerts_go_on() {
     let dir = site.path("bank");
     fs::create_dir(site.path("disk")).unwrap();
     site.create(&["--mirror", site.path("disk/mirror").to_str().unwrap()]);
+    // The operations file confirms that the mirror is the newest copy.
+    configure(&dir, &format!("operations_file = {:?}", site.path("disk/operations"))).unwrap();
     copy(&dir, &site.path("kept"));
     let (process, bank) = site.start("each");
     let ((mut asha, hers), (ravi, _)) = (member(&bank, "Asha", 1), member(&bank, "Ravi", 2));
