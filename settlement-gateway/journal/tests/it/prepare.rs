@@ -268,7 +268,7 @@ fn archive_is_queried_once_per_duplicated_entry() {
         Submission::decode(&network().id(), &[receipt(&payee, &made[7], RefusedDeclined, 0)]);
     let refused = bank.submit(world.now, ENTROPY, refusal, &world.keys);
     assert!(matches!(refused.verdicts[0], Verdict::Taken { duplicate: false, .. }));
-    assert_eq!(asked(), 1);
+    assert_eq!(asked(), 2, "the entry, and its refunds from the account");
     let verdicts = bank.submit(world.now, ENTROPY, submission, &world.keys).verdicts;
     assert_eq!(asked(), 0, "whoever decides need not ask again");
     for (at, verdict) in verdicts.iter().enumerate() {
