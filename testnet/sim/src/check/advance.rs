@@ -116,8 +116,13 @@ impl World {
             let is_expired = |id| shop.engine.guarantee(id).map(|it| it.status) == expired;
             let expired = shop.history.iter().filter(|it| is_expired(&it.id) && shop.is_coming(it));
             let expired: i128 = expired.map(|it| i128::from(it.sum.minor())).sum();
+            // The bank keeps a lost sale's money in its reserve until claims end.
+            let lost = &self.hosts[self.bank_of(node) as usize].lost_sales;
+            let is_lost = |it: &PaymentView| {
+                !it.outgoing && lost.contains_key(&it.id) && shop.outcome(&it.id).is_none()
+            };
             let owed = -shop.position()?;
-            (owed > expired)
+            (owed > expired + shop.total(is_lost))
                 .then(|| (Invariant::NoLoss, format!("node {node} ends up owing {owed}")))
         });
         fault.into_iter().for_each(|(invariant, what)| self.report_violation(invariant, what));
