@@ -233,7 +233,7 @@ fn consent_binds_at_once_and_is_repeated_until_a_statement_confirms_it() {
     assert_eq!((shop.offer(), shop.view().is_pending), (100, true));
     let consent = Request::Advance(owning(0).consent);
     for statement in [offered, owning(100)] {
-        assert_eq!(shop.hear(Some(statement)).concat(), [consent.clone()]);
+        assert_eq!(shop.hear(Some(statement)).concat(), std::slice::from_ref(&consent));
     }
     assert_eq!((shop.view().agreed, shop.view().is_pending), (amount(2_000), false));
     assert_eq!(shop.hear(None).concat(), []);
