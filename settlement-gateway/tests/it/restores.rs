@@ -226,13 +226,20 @@ fn lost_customer_database_is_restored_on_its_own() {
 fn manual() -> Vec<(String, Vec<String>)> {
     let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/operating/rebuild.md");
     let page = fs::read_to_string(page).unwrap();
-    let sections = page.split("\n### ").skip(1);
+    let sections = page.split("\n## ").skip(1);
     let typed = sections.filter_map(|section| {
         let block = section.split("```sh\n").nth(1)?.split("```").next()?;
         let lines = block.lines().map(str::to_owned).collect();
         Some((section.lines().next()?.to_owned(), lines))
     });
-    typed.collect()
+    let mut all: Vec<(String, Vec<String>)> = typed.collect();
+    // "Frozen holds" follows a recovery. Two situations share a section, and one has only a table row.
+    all.retain(|(heading, _)| heading != "Frozen holds");
+    let update = all.iter().find(|(heading, _)| heading == "Update a stale journal").unwrap();
+    all.push(("Recover from a rollback".to_owned(), update.1.clone()));
+    let resume = ["hundi-gateway run", "hundi-gateway resume"].map(str::to_owned);
+    all.push(("Resume a current journal".to_owned(), resume.into()));
+    all
 }
 
 impl Restored {
@@ -309,7 +316,11 @@ fn documented_recovery_procedures_work_after_failed_attempts() {
             bank.pay_in(30);
             assert_eq!(process.terminate().unwrap(), Some(0));
             bank.suffer(heading);
-            if !first.is_empty() {
+            if !first.is_empty() && !bank.bank().join("journal").exists() {
+                let run = ["run", "--no-mdns", "--listen", "127.0.0.1:0", "--api", "127.0.0.1:0"];
+                let refusal = command(&bank.bank(), &run).output().unwrap().stderr;
+                assert!(String::from_utf8(refusal).unwrap().contains("books are missing"));
+            } else if !first.is_empty() {
                 // Before following the guide, the operator starts the gateway and may also try
                 // `resume`.
                 let process = bank.start(true);
@@ -319,7 +330,8 @@ fn documented_recovery_procedures_work_after_failed_attempts() {
                 assert_eq!(process.terminate().unwrap(), Some(0));
             }
             let mut running = None;
-            for line in lines {
+            // Every procedure ends with starting the gateway.
+            for line in lines.iter().map(String::as_str).chain(["hundi-gateway run"]) {
                 bank.follow(line, &mut running);
             }
             let order = format!("{heading}, after {first:?}");
