@@ -10,7 +10,7 @@ import { lastDay, money, say } from "/page/words.js";
 /**
  * @typedef {{ active: boolean, currency: string | null, ceiling_minor: number, per_payer_minor: number, used_minor: number,
  *   left_minor: number, next_sale_minor: number, accept_until: number, guaranteed_only: boolean, advance_offered_minor: number,
- *   advance_minor: number, advance_pending: boolean, agent: boolean }} Cover
+ *   advance_minor: number, advance_pending: boolean, advance_withdrawn: boolean, agent: boolean }} Cover
  */
 
 const ANSWERED = "advance-answered";

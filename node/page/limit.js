@@ -61,7 +61,7 @@ export function Limit({ own, balance, account, payments, list, cover, isNear, go
           <button class="or" onClick=${wish}>${say("ask-bank")}</button></div>`}
         <${Problem} text=${problem || (!asked && last?.reason)} /></div>
       <${CoverSettings} cover=${cover} look=${look} />
-      ${cover?.advance_offered_minor + cover?.advance_minor > 0 && leads("Advance", say("advance"), say(cover.advance_offered_minor && cover.advance_minor ? "on" : "off"))}
+      ${(cover?.advance_offered_minor > 0 || cover?.advance_withdrawn) && leads("Advance", say("advance"), say(cover.advance_offered_minor && cover.advance_minor ? "on" : "off"))}
       ${own && html`<div>${leads("Account", say("account"), account && money(account.balance_minor, currency))}${(!platform.isLoopback || isLocked()) && leads("Lock", say("lock"), say(isLocked() ? "on" : "off"))}
         ${!stopped && leads("Recovery", say("recovery"), platform.isStorageAtRisk?.() && say("storage-risk-short"))}
         ${leads("Village", say("box"), own.boxes.length > 0 && say("box-in-reach"))}

@@ -43,6 +43,9 @@ pub struct CoverStatus {
     /// Whether the bank has yet to confirm the owner's last decision.
     #[serde(default)]
     pub advance_pending: bool,
+    /// Whether the offer has ended, while the owner has yet to repay what was lent.
+    #[serde(default)]
+    pub advance_withdrawn: bool,
     /// Whether the bank has marked the account as a village agent.
     #[serde(default)]
     pub agent: bool,

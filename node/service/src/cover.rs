@@ -27,6 +27,7 @@ pub fn status(engine: &Engine, now: u32) -> CoverStatus {
     (status.advance_offered_minor, status.advance_minor) =
         (advance.offered.minor(), advance.agreed.minor());
     (status.advance_pending, status.agent) = (advance.is_pending, advance.is_agent);
+    status.advance_withdrawn = advance.is_binding && advance.offered.is_zero();
     let Some(cover) = view.cover else { return status };
     status.active = view.is_active;
     status.currency = Some(cover.currency.code());

@@ -105,9 +105,10 @@ pub(crate) fn pay_error_message(error: &PayError, request: &PaymentRequest, now:
     }
 }
 
-/// Formats the error of a payment that exceeds the limit of a device with an advance. That limit is
-/// the lower of its grants and of its owner's money and guaranteed sales.
-pub(crate) fn advance_message(
+/// Formats the error of a payment that exceeds all that a device can pay, so that paying in parts
+/// would not help. With an advance, that is the lower of its grants and of its owner's money and
+/// guaranteed sales.
+pub(crate) fn limit_message(
     error: &PayError,
     engine: &Engine,
     shelf: &dyn Shelf,
@@ -115,10 +116,17 @@ pub(crate) fn advance_message(
     now: u32,
 ) -> Option<String> {
     let PayError::Limit { left } = *error else { return None };
-    let balance = engine.balance(now, shelf).filter(|_| engine.advance().is_binding)?;
+    let balance = engine.balance(now, shelf)?;
+    let left = if engine.advance().is_binding { left.min(balance.in_parts) } else { left };
     let offered: u64 = balance.grants.iter().map(|it| it.left.minor()).sum();
-    Some(if balance.withheld.is_zero() || left.minor() < offered {
-        pay_error_message(&PayError::Limit { left: left.min(balance.in_parts) }, request, now)
+    Some(if left.minor() < offered || offered == 0 && balance.withheld.is_zero() {
+        pay_error_message(&PayError::Limit { left }, request, now)
+    } else if balance.withheld.is_zero() {
+        format!(
+            "you can pay at most {} offline now: connect to your bank, or ask it for more with \
+             `hundi limit`",
+            show(offered, request.currency)
+        )
     } else {
         format!(
             "your own offline money and your guaranteed sales come to {}: pay at most that, sell \

@@ -6,7 +6,7 @@ use crate::pager::Pager;
 use crate::pasted;
 use crate::payment::{self, first_part, is_payer_proven};
 use crate::reason::{
-    UNFUNDED, advance_message, needs_funds, pay_error_code, pay_error_message, reason,
+    UNFUNDED, limit_message, needs_funds, pay_error_code, pay_error_message, reason,
     request_error_code,
 };
 use crate::village_box::BoxName;
@@ -392,7 +392,7 @@ pub fn pay(
                 search_s: None,
             }),
             Err(error) => {
-                let said = advance_message(&error, engine, shelf, &asked, now);
+                let said = limit_message(&error, engine, shelf, &asked, now);
                 let said = said.unwrap_or_else(|| pay_error_message(&error, &asked, now));
                 Err(Refusal::conflict(said).because(pay_error_code(&error)))
             }

@@ -75,7 +75,9 @@ pub(super) fn account(home: &Home, bank: Option<&str>) -> Result<Report, Failure
     // Only a running daemon knows the payments that the bank has yet to hear of.
     let wallet = Client::find(home).ok().and_then(|it| it.get("/v1/wallet/balance").ok());
     let unheard = wallet.map_or(0, |it: WalletBalance| it.unreported_minor);
+    let [reserved, lent] = reserved_and_lent(&response.account);
     let notes = [
+        (lent.saturating_sub(reserved), "of your advance is spent: your sales repay it"),
         (
             response.owed_minor.or(response.late_owed_minor).unwrap_or(0).saturating_add(unheard),
             "is your debt: money that arrives pays it first",
@@ -87,6 +89,8 @@ pub(super) fn account(home: &Home, bank: Option<&str>) -> Result<Report, Failure
     for (at, line) in account.lines.iter_mut().enumerate() {
         if sent["lines"][at]["is_refund"] == true {
             "refund".clone_into(&mut line.what);
+        } else if sent["lines"][at]["is_cash"] == true {
+            "cash".clone_into(&mut line.what);
         }
     }
     Ok(Report::answered(render(&account, &notes, at)?, &response))
@@ -140,12 +144,19 @@ pub(super) fn sanitise(text: &str, characters_max: usize) -> String {
     text.chars().filter(|it| !it.is_control()).take(characters_max).collect()
 }
 
+/// Adds up the devices' reserves, and what the bank has lent for them under advances.
+fn reserved_and_lent(account: &Account) -> [u64; 2] {
+    account.devices.iter().fold([0, 0], |[reserved, lent]: [u64; 2], it| {
+        [reserved.saturating_add(it.reserved_minor), lent.saturating_add(it.advance_minor)]
+    })
+}
+
 /// Formats the account as text, with a line for each non-zero amount in `notes`. `now` is the
 /// bank's time, in Unix seconds.
 fn render(account: &Account, notes: &[(u64, &str)], now: u64) -> Result<String, Failure> {
     let currency = parse_currency(&account.currency).map_err(Failure::lacks)?;
-    let reserved = account.devices.iter().map(|it| it.reserved_minor);
-    let reserved = reserved.fold(0, u64::saturating_add);
+    let [reserved, lent] = reserved_and_lent(account);
+    let reserved = reserved.saturating_sub(lent);
     let (name, balance) =
         (sanitise(&account.name, TEXT_MAX), show(account.balance_minor, currency));
     let mut shown = format!("{name} holds {balance}");

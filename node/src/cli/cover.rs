@@ -79,11 +79,15 @@ fn render_advance(status: &CoverStatus, currency: Currency) -> String {
     let (offered, agreed) = (status.advance_offered_minor, status.advance_minor);
     let (most, current) = (show(offered, currency), show(offered.min(agreed), currency));
     let note = match (offered, agreed, status.advance_pending) {
-        (0, 0, false) => return String::new(),
+        _ if status.advance_withdrawn => {
+            "Your bank has withdrawn your advance, and lends no more. Your sales repay what it has \
+             lent."
+                .to_owned()
+        }
+        (0, ..) => return String::new(),
         (_, 0, true) => {
             "You have ended your advance. Your bank has yet to confirm that.".to_owned()
         }
-        (0, ..) => "Your bank has withdrawn your advance.".to_owned(),
         (_, 0, false) => format!(
             "Your bank offers an advance of up to {most}, so that you can spend guaranteed sales \
              offline. It is a loan that your sales repay. If they do not, you owe it. To agree, add \
@@ -95,9 +99,13 @@ fn render_advance(status: &CoverStatus, currency: Currency) -> String {
                 "You have agreed to an advance of {current}. Your bank has yet to confirm that."
             )
         }
+        _ if !status.active => format!(
+            "Your advance of {current} needs a current cover. If what you have spent of it is not \
+             repaid by your sales, you owe it."
+        ),
         (.., false) => format!(
-            "You have an advance of {current}, of {most} offered: you can spend that much of your \
-             guaranteed sales offline. End it with `--advance 0`."
+            "You have an advance of {current}, of {most} offered, so you can spend guaranteed sales \
+             offline. `hundi balance` shows how much. End it with `--advance 0`."
         ),
     };
     format!("\n{}", paragraph("", &note))

@@ -485,7 +485,10 @@ fn account_report(account: &Response<Account>) -> Result<Report, Failure> {
     };
     let advance = match account.advance_minor {
         0 => String::new(),
-        minor => format!("advance  {}\n", show(minor, currency)),
+        minor => {
+            let spent = show(account.advance_spent_minor, currency);
+            format!("advance  {} lent, of which {spent} is spent\n", show(minor, currency))
+        }
     };
     let devices = account.devices.iter().map(device).collect::<Vec<_>>().join("\n         ");
     let shown = format!(

@@ -158,8 +158,10 @@ fn format_cover(cover: &DeviceCover) -> String {
         let [offered, agreed, lent, spent] =
             [advance.offered_minor, advance.agreed_minor, advance.lent_minor, advance.spent_minor]
                 .map(sum);
-        lines
-            .push(format!("advance {offered} ({}), agreed to {agreed}", origin(advance.is_custom)));
+        lines.push(match advance.offered_minor {
+            0 => "no advance is offered".to_owned(),
+            _ => format!("advance {offered} ({}), agreed to {agreed}", origin(advance.is_custom)),
+        });
         let overdue = if advance.is_overdue { ", and overdue" } else { "" };
         lines.push(format!("{lent} is lent, of which {spent} is spent{overdue}"));
     }

@@ -311,8 +311,10 @@ impl Line {
         match self.kind {
             Kind::Payment => "Payment",
             Kind::Refund => "Refund",
-            Kind::Counter | Kind::Agent if self.change_minor < 0 => "Cash out",
-            Kind::Counter | Kind::Agent => "Cash in",
+            Kind::Counter if self.change_minor < 0 => "Cash out",
+            Kind::Counter => "Cash in",
+            Kind::Agent if self.change_minor < 0 => "Paid for cash",
+            Kind::Agent => "Received for cash",
             Kind::Transfer => "Transfer",
             Kind::Sweep => "Sweep",
             Kind::TopUp => "Top-up",

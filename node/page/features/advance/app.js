@@ -10,9 +10,10 @@ import { Back, Bar, Dock, Icon } from "/page/parts.js";
 import { money, say } from "/page/words.js";
 
 /** @param {import("/page/cover.js").Cover} cover The word for where the owner's decision stands, if she has made one. */
-function stateOf({ advance_offered_minor: offered, advance_minor: agreed, advance_pending: isPending }) {
+function stateOf({ advance_minor: agreed, advance_pending: isPending, advance_withdrawn: isWithdrawn }) {
+  if (isWithdrawn) return "advance-withdrawn";
   if (agreed === 0) return isPending && "advance-ending";
-  return offered === 0 ? "advance-withdrawn" : isPending ? "advance-pending" : "advance-on";
+  return isPending ? "advance-pending" : "advance-on";
 }
 
 /** @param {{ cover?: import("/page/cover.js").Cover, go: import("../../platform.js").Go, look: () => Promise<void> }} props */

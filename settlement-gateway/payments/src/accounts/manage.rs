@@ -212,6 +212,7 @@ pub fn render(bank: &Bank, customer: &CustomerId, row: &AccountRow) -> Account {
         pending_minor: pending,
         reserved_minor: reserves.saturating_sub(lent),
         advance_minor: lent,
+        advance_spent_minor: devices.iter().map(|it| bank.advance_spent(&it.key).minor()).sum(),
         devices: devices
             .iter()
             .filter(|it| !terminal_key::is_terminal(bank, &it.key))

@@ -128,6 +128,8 @@ fn csv_and_xlsx_use_stable_transaction_type_labels() {
         (Kind::Refund, 1, "Refund"),
         (Kind::Counter, -1, "Cash out"),
         (Kind::Counter, 1, "Cash in"),
+        (Kind::Agent, -1, "Paid for cash"),
+        (Kind::Agent, 1, "Received for cash"),
         (Kind::Transfer, -1, "Transfer"),
         (Kind::Sweep, -1, "Sweep"),
         (Kind::TopUp, 1, "Top-up"),

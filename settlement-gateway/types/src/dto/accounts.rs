@@ -169,6 +169,9 @@ pub struct Account {
     /// neither `reserved_minor` nor `owes_minor`.
     #[serde(default)]
     pub advance_minor: u64,
+    /// The part of that loan which is spent, and which sales have yet to repay.
+    #[serde(default)]
+    pub advance_spent_minor: u64,
     /// The IDs of the devices enrolled on the account.
     pub devices: Vec<String>,
     /// The IDs of the account's devices that the bank has frozen (blocked from paying).

@@ -173,3 +173,24 @@ fn shop_pays_online_with_an_advance_and_then_ends_it() {
     await_figures(&up, 0, [300, 0, 0]);
     assert_no_trouble(&up);
 }
+
+#[test]
+fn spent_and_withdrawn_advance_is_shown_as_a_loan() {
+    let user = User::new();
+    let up = start(&user, SHOP);
+    user.run("pay asha shop 1000");
+    user.run("pay bela shop 1000");
+    user.run("pay shop supplier 1500");
+    user.fails("pay shop supplier 701", 1, "at most 700.00 INR offline now");
+    user.run("online shop asha bela");
+    user.wait();
+    user.await_column("balance_minor", json!([70_000, 650_000, 400_000, 400_000]));
+    let account = format!("account {}", up.ready["banks"][0]["public_url"].as_str().unwrap());
+    assert_says(&hundi(&user, &up, 0, &account), "and 700.00 INR is set aside");
+
+    let author = &client(&up.ready["phones"][0]).get::<Value>("/v1/status").unwrap()["author"];
+    let withdrawal = json!({ "author": author, "advance_minor": 0 });
+    client(&up.ready["banks"][0]).post::<Value>("/v1/covers", &withdrawal).unwrap();
+    let (read, said) = (|| Ok(hundi(&user, &up, 0, "cover")), "has withdrawn your advance");
+    assert_says(&wait_until(read, |it| it.contains(said)).unwrap().1, said);
+}
