@@ -73,7 +73,7 @@ pub fn read(text: &str) -> Result<Vec<Case>, ReadError> {
         row.cells().position(|cell| cell.replace([' ', '-'], "_").eq_ignore_ascii_case(name))
     };
     let score = |row: &Row| ["date", "label"].iter().filter_map(|it| place(row, it)).count();
-    let Table { separator: between, header, rows } =
+    let Table { separator: between, header, rows, .. } =
         Table::read(text, score)?.ok_or(ReadError::Column("date"))?;
     let column = |name: &'static str| {
         place(&header, name).map(|place| (name, place)).ok_or(ReadError::Column(name))

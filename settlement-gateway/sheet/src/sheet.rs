@@ -36,6 +36,9 @@ pub enum SheetError {
     /// Two headers mean the same.
     #[error("the columns {0} and {1} mean the same: rename or remove one")]
     SameColumn(String, String),
+    /// The file has several tables.
+    #[error("rows {0} and {1} are different headers: put all rows under one, or split the file")]
+    TwoHeaders(u64, u64),
     /// The file ends with its header.
     #[error("there are no rows below the header: add some")]
     NoRows,
@@ -68,9 +71,28 @@ impl<C: Copy + PartialEq> Sheet<C> {
             let names = headers.iter().find(|it| required.contains(&it.0)).map_or("", |it| it.1);
             SheetError::NoHeader(names.split(' ').next().unwrap_or(names))
         })?;
-        let Table { header, rows, .. } = &mut table;
+        let Table { titles, header, rows, .. } = &mut table;
+        let kinds = |row: &Row| {
+            let cells = row.cells().enumerate();
+            Vec::from_iter(cells.filter_map(|(place, it)| Some((place, kind_of(it, headers)?))))
+        };
+        let is_header = |row: &Row| {
+            !row.cells().any(|it| it.starts_with(char::is_numeric))
+                && score(row) > 1
+                && kinds(row).windows(2).any(|it| it[0].1 != it[1].1)
+        };
+        let own = kinds(header);
+        let moves_a_column =
+            |row: &Row| kinds(row).iter().any(|a| own.iter().any(|b| (a.0 == b.0) != (a.1 == b.1)));
+        // The last title may be this header in another language. No rows stand under it.
+        if let Some(other) = titles.iter().rev().skip(1).find(|it| is_header(it)) {
+            return Err(SheetError::TwoHeaders(other.number, header.number));
+        }
+        if let Some(other) = rows.iter().find(|it| is_header(it) && moves_a_column(it)) {
+            return Err(SheetError::TwoHeaders(header.number, other.number));
+        }
         // A printed list repeats its header on each page.
-        rows.retain(|it| !it.cells().eq(header.cells()));
+        rows.retain(|it| !it.cells().eq(header.cells()) && !is_header(it));
         let mut columns = Vec::<Column<C>>::new();
         for (place, title) in header.cells().enumerate() {
             let Some(kind) = kind_of(title, headers) else { continue };
@@ -287,6 +309,19 @@ mod tests {
     #[test]
     fn long_number_ending_in_zero_passes_beside_an_unrounded_one() {
         assert!(members(&["4012345678901230", "4012345678901231"]).iter().all(Result::is_ok));
+    }
+
+    #[test]
+    fn second_table_is_refused_unless_its_columns_agree() {
+        let read = |text: &str| {
+            let headers = [('m', "member सदस्य"), ('n', "name नाम"), ('p', "phone")];
+            Sheet::read(text, &headers, &['m']).map(|it| it.rows().len())
+        };
+        let two = Err(SheetError::TwoHeaders(1, 3));
+        assert_eq!(read("member,name\n1,A\nmember,name,phone\n2,B,9\n"), two);
+        assert_eq!(read("member,name\n1,A\nname,member\nB,2\n"), two);
+        assert_eq!(read("member,name\nसदस्य,नाम\n1,A\nMember,NAME\n2,B\n"), Ok(2));
+        assert_eq!(read("List\nसदस्य,नाम\nmember,name,phone\n1,A,9\n"), Ok(1));
     }
 
     #[test]

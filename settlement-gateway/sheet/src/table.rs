@@ -14,9 +14,11 @@ const HEADER_ROWS_MAX: usize = 100;
 pub struct Table {
     /// The character between cells.
     pub separator: u8,
+    /// The rows above the header that are not blank.
+    pub titles: Vec<Row>,
     /// The row that names the columns.
     pub header: Row,
-    /// The rows that are not blank.
+    /// The rows below it that are not blank.
     pub rows: Vec<Row>,
 }
 
@@ -72,15 +74,17 @@ impl Table {
         let scored = candidates.map(|it| (score(&it.1), it)).filter(|(score, _)| *score > 0);
         let best = scored.min_by_key(|(score, (_, row))| (Reverse(*score), row.line));
         let Some((_, (separator, header))) = best else { return Ok(None) };
-        let mut rows = Vec::new();
+        let (mut titles, mut rows) = (Vec::new(), Vec::new());
         for record in records(text, first_line, separator) {
-            let is_data = record.row.line > header.line;
             if record.row.line >= header.line && record.has_stray_quote(separator, &header) {
                 return Err(QuoteError { row: record.row.number, line: record.row.line });
             }
-            rows.extend(Some(record.row).filter(|it| is_data && !it.is_blank()));
+            if record.row.line != header.line && !record.row.is_blank() {
+                let part = if record.row.line < header.line { &mut titles } else { &mut rows };
+                part.push(record.row);
+            }
         }
-        Ok(Some(Self { separator, header, rows }))
+        Ok(Some(Self { separator, titles, header, rows }))
     }
 }
 

@@ -29,7 +29,7 @@ const UNIT: &str =
 const NOTE: &str = "note notes comment comments remark remarks source description name";
 
 pub(super) fn read(text: &Text) -> Result<Vec<Quote>, ParseError> {
-    let Table { separator, header, mut rows } = find_table(text)?;
+    let Table { separator, header, mut rows, .. } = find_table(text)?;
     let series = sdmx::columns(&header);
     let dates = match series {
         Some((dates, _)) => dates,
