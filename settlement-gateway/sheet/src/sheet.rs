@@ -8,9 +8,11 @@ use thiserror::Error;
 
 /// More than any valid value, and little enough for many rows to fit in a request.
 const CELL_CHARS_MAX: usize = 300;
-/// Endings that any header may have.
-const ENDINGS: [&str; 11] =
-    ["", "number", "no", "num", "nr", "id", "code", "संख्या", "नंबर", "नं", "क्रमांक"];
+/// Starts the names of a column of numbers or codes.
+const NUMBERED: &str = "# ";
+/// Endings that only such a column's header may have: a subsidy ID is no subsidy.
+const ENDINGS: [&str; 10] =
+    ["number", "no", "num", "nr", "id", "code", "संख्या", "नंबर", "नं", "क्रमांक"];
 
 /// A table whose columns are of the kinds `C`.
 #[derive(Debug)]
@@ -54,7 +56,8 @@ pub struct CellError(String);
 
 impl<C: Copy + PartialEq> Sheet<C> {
     /// Reads the text of [`crate::decode`]. `headers` has each column's names, in lower case without
-    /// punctuation, and separated by spaces. The header has one of the `required` columns.
+    /// punctuation, and separated by spaces. Names after a leading `#` may end in a word such as
+    /// "number". The header has one of the `required` columns.
     ///
     /// # Errors
     /// See [`SheetError`].
@@ -69,6 +72,7 @@ impl<C: Copy + PartialEq> Sheet<C> {
         };
         let mut table = Table::read(text, score)?.ok_or_else(|| {
             let names = headers.iter().find(|it| required.contains(&it.0)).map_or("", |it| it.1);
+            let names = names.trim_start_matches(NUMBERED);
             SheetError::NoHeader(names.split(' ').next().unwrap_or(names))
         })?;
         let Table { titles, header, rows, .. } = &mut table;
@@ -271,8 +275,11 @@ fn kind_of<C: Copy>(title: &str, headers: &[(C, &str)]) -> Option<C> {
     let title = title.split(['(', '[']).next().unwrap_or_default().to_lowercase();
     let is_mark = |it: char| it.is_ascii_punctuation() || " ’॰₹".contains(it) || is_invisible(it);
     let plain = title.replace(is_mark, "");
-    let is_it = |name: &str| plain.strip_prefix(name).is_some_and(|it| ENDINGS.contains(&it));
-    headers.iter().find(|(_, names)| names.split_whitespace().any(is_it)).map(|it| it.0)
+    let is_among = |names: &str| {
+        let mut endings = names.split_whitespace().filter_map(|it| plain.strip_prefix(it));
+        endings.any(|it| it.is_empty() || names.starts_with(NUMBERED) && ENDINGS.contains(&it))
+    };
+    headers.iter().find(|it| is_among(it.1)).map(|it| it.0)
 }
 
 #[cfg(test)]
@@ -280,7 +287,7 @@ mod tests {
     use super::*;
 
     fn sheet(text: &str) -> Sheet<char> {
-        Sheet::read(text, &[('m', "member"), ('n', "name")], &['m']).unwrap()
+        Sheet::read(text, &[('m', "# member"), ('n', "name")], &['m']).unwrap()
     }
 
     fn members(cells: &[&str]) -> Vec<Result<Option<String>, CellError>> {

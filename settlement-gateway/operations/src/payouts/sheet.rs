@@ -25,7 +25,7 @@ const HEADERS: [(Column, &str); 7] = [
          totalwage totalwages राशि धनराशि रकम मजदूरी मज\u{93c}दूरी वेतन कुल कुलराशि",
     ),
     (Column::Member, headers::MEMBER),
-    (Column::Account, "account acct acc ac खाता"),
+    (Column::Account, "# account acct acc ac खाता"),
     (Column::Account, headers::HUNDI_ACCOUNT),
     (Column::Phone, headers::PHONE),
     (Column::Name, headers::NAME),
@@ -106,9 +106,11 @@ pub(super) fn read(text: &str, currency: Currency) -> Result<List, Problem> {
     Ok(List { rows, columns: columns.collect(), ignored: sheet.ignored() })
 }
 
-/// Refuses a header such as `Amount (paise)` or `Amount (USD)`, whose numbers mean something else.
+/// Refuses a header such as `Amount (paise)` or `Subsidy %`, whose numbers mean something else.
 fn check_unit(title: &str, currency: Currency) -> Result<(), Problem> {
-    let Some((_, remark)) = title.split_once(['(', '[']) else { return Ok(()) };
+    let sign = title.find(['%', '$']).map(|at| &title[at..=at]);
+    let remark = title.split_once(['(', '[']).map(|it| it.1);
+    let Some(remark) = remark.or(sign) else { return Ok(()) };
     let remark = remark.trim_end_matches([')', ']', ' ', '*']).to_lowercase();
     let unit = remark.trim().trim_start_matches("in ").trim_end_matches(" में");
     let unit =
@@ -204,6 +206,9 @@ mod tests {
             ("member,Amount (paise)", "unit"),
             ("member,Amount (USD)", "unit"),
             ("member,Amount (000)", "unit"),
+            ("member,Subsidy %", "unit"),
+            ("member,Amount $", "unit"),
+            ("member,Subsidy ID", "headed \"amount\""),
             ("member,Wage,Days,Total", "mean the same"),
             ("name,amount", "whom to pay"),
             ("member,rate", "headed \"amount\""),

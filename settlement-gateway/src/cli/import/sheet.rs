@@ -36,7 +36,7 @@ const HEADERS: [(Column, &str); 17] = [
     (Column::LastName, "lastname surname familyname"),
     (
         Column::Savings,
-        "savings saving savingsaccount savingaccount savingsac savingsacc sb sbac sbaccount \
+        "# savings saving savingsaccount savingaccount savingsac savingsacc sb sbac sbaccount \
          account acct acc ac coreaccount core bankaccount passbook खाता बचतखाता",
     ),
     (Column::Member, hundi_sheet::headers::MEMBER),
@@ -212,7 +212,7 @@ mod tests {
         for header in [
             "सदस्य संख्या,नाम,पिता/पति का नाम,गाँव,मोबाइल नं.",
             "Member No,Name,Father’s Name,Village,Mobile",
-            "member id,name,S/o W/o,village name,phone",
+            "member id,name,S/o W/o,village name,phone,village code",
         ] {
             let list = read(&format!("{header}\n12/3,आशा,रमेश,रामपुर,NA")).unwrap();
             let it = &list.rows[0];
