@@ -129,6 +129,18 @@ fn row_that_fits_no_single_open_account_fails() {
 }
 
 #[test]
+fn phone_pays_no_relative_whose_name_sounds_alike() {
+    at_a_directory(|dir, bank, _| {
+        let many = String::from_iter((2..=52).map(|it| format!("{it},Worker,9999999999\n")));
+        accounts(dir, &format!("member,name,phone\n1,Amit Patil,9876543210\n{many}"));
+        let csv = "phone,name,amount\n9876543210,अनीता पाटिल,1\n9999999999,Worker,1\n";
+        let report = pay(dir, &employer(bank, 2), csv, &["--total", "2"], [0, 0, 0, 2]);
+        assert!(text(&report["rows"][0]["detail"]).contains("may be a relative"));
+        assert!(text(&report["rows"][1]["detail"]).contains("too many members"));
+    });
+}
+
+#[test]
 fn same_list_under_another_name_needs_again() {
     at_a_directory(|dir, bank, _| {
         let (csv, from) = (&crowd(dir, 2), &employer(bank, 7));

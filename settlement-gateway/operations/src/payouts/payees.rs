@@ -15,6 +15,10 @@ use hundi_ledger::money::Currency;
 use hundi_service::pasted;
 use std::collections::BTreeMap;
 
+/// More accounts than a family has. Such a number is a placeholder, and comparing each of its rows
+/// with all of them would take quadratic time.
+const ACCOUNTS_PER_PHONE_MAX: usize = 50;
+
 /// Why a row leads to no account that can be paid, and the account if it leads to another.
 pub(super) type Refusal = (Option<CustomerId>, &'static str);
 
@@ -82,9 +86,13 @@ impl Directory {
             (_, _, Some(phone)) => self.of_phone(phone, payee.name.as_deref())?,
             _ => return Err((None, "the row has no member number, account or phone")),
         };
-        let fault = if !self.has_name(&account, payee.name.as_deref()) {
+        let name = payee.name.as_deref();
+        let fault = if !self.has_name(&account, name) {
             "the name is not that of this account: correct the number, or write the bank's name if \
              it is the same person"
+        } else if named.or(member).is_none() && !self.has_spelling(&account, name) {
+            "the name only sounds like that of this phone's member, who may be a relative: write \
+             the bank's name, or add the member number"
         } else if self.closed.contains_key(&account) {
             "the account is closed"
         } else if !self.is_payable(&account) {
@@ -112,6 +120,13 @@ impl Directory {
                 && NameQuery::new(name).matches_fuzzily(typed)
     }
 
+    /// A phone may be a relative's, and अनीता sounds like Amit to a search.
+    fn has_spelling(&self, account: &CustomerId, typed: Option<&str>) -> bool {
+        typed
+            .zip(self.accounts.get(account))
+            .is_none_or(|(typed, it)| is_same_name(typed, &it.name))
+    }
+
     fn of_member(&self, number: &str) -> Result<CustomerId, Refusal> {
         let found = self.by_member.get(member_imports::member_key(number).as_bytes());
         found.copied().ok_or((None, "no member has this number: correct it, or import the member"))
@@ -134,17 +149,21 @@ impl Directory {
     fn of_phone(&self, text: &str, name: Option<&str>) -> Result<CustomerId, Refusal> {
         let phone = Phone::parse_in_country(text, self.phone_country);
         let phone = phone.ok_or((None, "this is not a phone number: enter it in full"))?;
-        let mut found = self.by_phone.get(phone.as_str()).cloned().unwrap_or_default();
-        let mut prefer = |keep: &dyn Fn(&CustomerId) -> bool| {
-            if found.iter().any(keep) {
-                found.retain(keep);
-            }
-        };
-        prefer(&|it| self.has_name(it, name));
+        let all: &[CustomerId] = self.by_phone.get(phone.as_str()).map_or(&[], Vec::as_slice);
+        if all.len() > ACCOUNTS_PER_PHONE_MAX {
+            return Err((None, "too many members have this phone: add the member number"));
+        }
+        let mut found = all.to_vec();
+        if all.iter().any(|it| self.has_spelling(it, name)) {
+            found.retain(|it| self.has_spelling(it, name));
+        }
         // A closed account must not pass its wages to a relative.
         let first = found.first().map(|it| self.person(it));
         if found.iter().any(|it| Some(self.person(it)) != first) {
-            return Err((None, "several members have this phone: add the name or member number"));
+            return Err((
+                None,
+                "several members have this phone: add the bank's name or the member number",
+            ));
         }
         let rank = |it: &&CustomerId| (!self.is_payable(it), Some(it.0) != first);
         found.iter().min_by_key(rank).copied().ok_or((None, "no member has this phone number"))
