@@ -72,7 +72,7 @@ pub(crate) struct PayArgs {
     /// Approve the sum of the file's amounts, in major units. Nothing is paid if it differs.
     #[arg(long, value_name = "AMOUNT", required_unless_present = "dry_run")]
     total: Option<String>,
-    /// Pay even if the same list was paid under another name in the last six days.
+    /// Pay even if most rows were paid under another name in the last six days.
     #[arg(long)]
     again: bool,
     /// Write each row's result to this CSV file.
@@ -153,7 +153,7 @@ fn obstacles(client: &Client, draft: &Payout, args: &PayArgs) -> Result<Vec<Stri
     }
     if let Some(other) = draft.same_as.as_ref().filter(|_| !args.again && draft.due.rows > 0) {
         let other = quoted(other);
-        all.push(format!("This list was just paid as {other}: use that name, or add --again."));
+        all.push(format!("Most rows were just paid as {other}: use that name, or add --again."));
     }
     Ok(all)
 }

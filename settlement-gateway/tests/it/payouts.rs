@@ -158,6 +158,19 @@ fn same_list_under_another_name_needs_again() {
 }
 
 #[test]
+fn corrected_list_under_another_name_needs_again() {
+    at_a_directory(|dir, bank, _| {
+        let (csv, from) = (&crowd(dir, 40), &employer(bank, 200));
+        pay(dir, from, &csv.replace("\n7,1", "\n77,1"), &["--total", "40"], [0, 39, 0, 1]);
+        let file = write(dir, "wages.csv", csv);
+        let args = ["payouts", "pay", &file, "--from", from, "--total", "40", "--name", "Wages 2"];
+        fails(dir, &args, 1, "add --again");
+        let bonus = csv.replace(",1\n", ",2\n");
+        pay(dir, from, &bonus, &["--total", "80", "--name", "Bonus"], [0, 40, 0, 0]);
+    });
+}
+
+#[test]
 fn staff_need_one_approval_of_the_exact_total() {
     at_a_directory(|dir, bank, _| {
         let (csv, from) = (&crowd(dir, 3), &employer(bank, 10));

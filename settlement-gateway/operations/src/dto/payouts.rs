@@ -64,7 +64,8 @@ pub struct Payout {
     pub columns: Vec<String>,
     /// The columns that were not used.
     pub ignored: Vec<String>,
-    /// The name of another payout of the last six days that had the same payees and amounts.
+    /// For a draft, the name of another payout of the last six days that had most of its payees
+    /// and amounts.
     pub same_as: Option<String>,
 }
 

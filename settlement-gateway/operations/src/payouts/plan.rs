@@ -13,12 +13,14 @@ use hundi_journal::account::CustomerId;
 use hundi_journal::input::{Operation, OperationKind};
 use hundi_ledger::money::Currency;
 use hundi_service::money::show;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 const DAY_SECONDS: u64 = 86_400;
 /// Long enough for an approver who is away.
 const DRAFT_SECONDS: u64 = 7 * DAY_SECONDS;
 const DRY_RUN_SECONDS: u64 = 3_600;
+/// Enough to tell a corrected list from another one.
+const SAMPLE_ROWS: usize = 32;
 
 pub(super) struct Terms {
     pub(super) payer: CustomerId,
@@ -74,7 +76,7 @@ pub(super) async fn draft(app: &Service, terms: Terms, list: List) -> Result<Bat
         account: payer.0,
         currency: currency.code(),
         follows,
-        digest: digest(&lines),
+        sample: sample(&lines),
         same_as: None,
         file_total_minor: lines.iter().map(|it| it.minor).fold(0, u64::saturating_add),
         planned_minor: tallies.of(Due).amount_minor,
@@ -143,15 +145,12 @@ fn compare(line: &mut Line, paid: &Operation, payer: CustomerId) {
     (line.status, line.detail) = (Failed, Some(detail));
 }
 
-/// Hashes who gets how much, in any order of the rows.
-fn digest(lines: &[Line]) -> [u8; 16] {
+/// Hashes who gets how much, and keeps the lowest hashes, which do not depend on the rows' order.
+fn sample(lines: &[Line]) -> Vec<[u8; 16]> {
+    let hash = |line: &Line| -> Option<[u8; 16]> {
+        let row = [&line.account?[..], &line.minor.to_be_bytes()].concat();
+        blake3::derive_key("hundi 2027 payout row", &row).first_chunk().copied()
+    };
     let payable = lines.iter().filter(|it| matches!(it.status, Due | PaidBefore));
-    let mut hasher = blake3::Hasher::new_derive_key("hundi 2027 payout list");
-    for (account, minor) in
-        BTreeMap::from_iter(payable.filter_map(|it| Some((it.account?, it.minor))))
-    {
-        hasher.update(&account).update(&minor.to_be_bytes());
-    }
-    let hash = hasher.finalize();
-    std::array::from_fn(|at| hash.as_bytes()[at])
+    BTreeSet::from_iter(payable.filter_map(hash)).into_iter().take(SAMPLE_ROWS).collect()
 }

@@ -16,7 +16,7 @@ use unicode_normalization::UnicodeNormalization;
 
 /// The rows in one record, which are paid between two updates of the progress.
 pub(super) const CHUNK_ROWS: usize = 500;
-/// Equal lists within this time are pointed out. Weekly wages are not.
+/// Similar lists within this time are pointed out. Weekly wages are not.
 const ALIKE_SECONDS: u64 = 6 * 86_400;
 
 pub(super) const DRAFTS: Collection<Batch> = Collection::of_work("payout draft");
@@ -27,8 +27,8 @@ pub(super) const PAYING: Collection<PayoutId> = Collection::of_work("payout unde
 pub(super) const CHUNKS: Collection<Vec<Line>> = Collection::of("payout rows");
 /// The last approved payout of each name, by [`name_hash`].
 pub(super) const LATEST: Collection<PayoutId> = Collection::of("latest payout of a name");
-/// The last approved payout of each [`Batch::digest`].
-const ALIKE: Collection<PayoutId> = Collection::of("latest payout of a list");
+/// The last approved payout of each hash in a [`Batch::sample`].
+const ALIKE: Collection<PayoutId> = Collection::of("latest payout of a row");
 
 /// A payout without its rows.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,8 +45,10 @@ pub(super) struct Batch {
     pub(super) currency: String,
     /// The last approved payout of this name when the file was checked.
     pub(super) follows: Option<PayoutId>,
-    /// A hash of the payees and their amounts.
-    pub(super) digest: [u8; 16],
+    /// The lowest hashes of a payee with her amount. Similar lists share most of them (MinHash).
+    pub(super) sample: Vec<[u8; 16]>,
+    /// Not stored, because erasing the other payout's payer would miss it.
+    #[serde(skip)]
     pub(super) same_as: Option<String>,
     pub(super) file_total_minor: u64,
     /// The total that was due when the file was checked.
@@ -174,11 +176,15 @@ pub(super) fn find(db: &dyn Database, id: PayoutId, now: u64) -> Result<Option<B
     }
 }
 
-/// Names another payout of a draft's list, which may have started while the draft waited.
+/// Names another payout that has most of a draft's rows. It may have started while the draft waited.
 pub(super) fn with_same_as(db: &dyn Database, draft: Batch, now: u64) -> Result<Batch, StoreError> {
-    let alike = ALIKE.get(db, &draft.digest)?.map(|it| APPROVED.get(db, &it.0)).transpose()?;
-    let recent = alike.flatten().filter(|it| now < it.touched_at + ALIKE_SECONDS);
-    let same_as = recent.map(|it| it.name).filter(|it| name_key(it) != name_key(&draft.name));
+    let mut names = Vec::new();
+    for id in ALIKE.get_any(db, &draft.sample)? {
+        let recent = APPROVED.get(db, &id.0)?.filter(|it| now < it.touched_at + ALIKE_SECONDS);
+        names.extend(recent.map(|it| it.name).filter(|it| name_key(it) != name_key(&draft.name)));
+    }
+    let is_most = 2 * names.len() > draft.sample.len();
+    let same_as = names.into_iter().min().filter(|_| is_most);
     Ok(Batch { same_as, ..draft })
 }
 
@@ -209,14 +215,16 @@ pub(super) fn approve(
     if latest != Some(id) {
         return Ok(None);
     }
-    let batch = Batch { status: PayoutStatus::Paying, touched_at: now, ..draft };
-    db.change(&[
+    let batch = Batch { status: PayoutStatus::Paying, touched_at: now, same_as: None, ..draft };
+    let mut all = vec![
         DRAFTS.forgetting(&id.0),
         APPROVED.adding(&id.0, Some(batch.account), &batch)?,
         PAYING.adding(&id.0, None, &id)?,
-        ALIKE.forgetting(&batch.digest),
-        ALIKE.adding(&batch.digest, None, &id)?,
-    ])?;
+    ];
+    for hash in &batch.sample {
+        all.extend([ALIKE.forgetting(hash), ALIKE.adding(hash, Some(batch.account), &id)?]);
+    }
+    db.change(&all)?;
     Ok(Some(batch))
 }
 
