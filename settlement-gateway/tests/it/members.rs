@@ -96,6 +96,18 @@ fn import_sets_the_village_fills_gaps_and_names_differences() {
 }
 
 #[test]
+fn import_killed_after_the_details_still_indexes_the_number() {
+    at_a_directory(|dir, _, _| {
+        let account = &accounts(dir, "member,name\nM1,Lata More\n")[0];
+        let database = rusqlite::Connection::open(dir.join("register.sqlite")).unwrap();
+        let forgotten = database.execute("DELETE FROM drawer WHERE kind = 'imported member'", []);
+        assert_eq!(forgotten.unwrap(), 1);
+        import(dir, &format!("member,name,hundi account\nM1,Lata More,{account}\n"));
+        assert_eq!(import(dir, "member,name\nM1,Lata More\n")["existing"], 1);
+    });
+}
+
+#[test]
 fn dry_run_shows_what_it_read_in_the_named_encoding() {
     at_a_directory(|dir, bank, _| {
         let csv = b"member;name;village;phone;caste\n1;\xC8\xE2\xE0\xED;Rampur;9876543210\n2;Uma;Rampoor\n";

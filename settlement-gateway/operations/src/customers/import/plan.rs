@@ -166,8 +166,7 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
         changes = app.with_db(move |db| changes.against(db, &account)).await?;
     }
     // A number that the member's record does not show must not lead to her either.
-    let member_key = member_key
-        .filter(|it| it.account.is_some() || !changes.details.member_number.is_empty() || is_new);
+    let member_key = member_key.filter(|it| it.account.is_some() || !changes.has_other_number);
     let link = savings.filter(|_| owner != Some(account));
     if let Some(savings) = &link {
         links::check(app, (account, row.currency), savings).await?;

@@ -15,6 +15,8 @@ use hundi_service::pasted::quoted;
 pub(super) struct Changes {
     pub(super) details: Details,
     pub(super) village: Option<VillageName>,
+    /// Whether the member's record shows another number than the row.
+    pub(super) has_other_number: bool,
     /// The values that are not used.
     pub(super) notes: Vec<String>,
 }
@@ -28,7 +30,7 @@ impl Changes {
             relative: read.relative.clone(),
             ..Details::default()
         };
-        Self { details, village, notes: Vec::new() }
+        Self { details, village, has_other_number: false, notes: Vec::new() }
     }
 
     pub(super) fn has_details(&self) -> bool {
@@ -54,6 +56,8 @@ impl Changes {
             }
         };
         let (new, old) = (&mut self.details, customer_details::for_account(db, account)?);
+        self.has_other_number = !old.member_number.is_empty()
+            && member_key(&old.member_number) != member_key(&new.member_number);
         compare("phone number", &mut new.phone, &old.phone, str::eq);
         compare("relative", &mut new.relative, &old.relative, is_same_name);
         compare("member number", &mut new.member_number, &old.member_number, |one, other| {
