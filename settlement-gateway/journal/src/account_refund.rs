@@ -19,6 +19,8 @@ use hundi_ledger::record::checkpoint::Outcome;
 
 /// Prefix of the ids under which entries list these refunds. Other ids are hashes.
 const LISTED: [u8; 16] = *b"from the account";
+/// The id under which a signed refund lists what it has paid beyond its sale, once the shop has it back.
+pub(crate) const EXCESS: Hash = Hash(*b"from the account: excess refund.");
 
 /// A request to refund an offline sale from its payee's account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
@@ -85,7 +87,7 @@ impl AccountRefund {
     }
 
     /// The id under which an entry lists this among its refunds.
-    pub fn listed_id(&self) -> Hash {
+    pub(crate) fn listed_id(&self) -> Hash {
         let halves = [LISTED, self.request.reference];
         Hash(core::array::from_fn(|at| halves[at / 16][at % 16]))
     }
@@ -109,12 +111,17 @@ impl Refundable {
     }
 }
 
+/// Whether an id among an entry's refunds is that of an entry.
+pub fn is_signed(id: &Hash) -> bool {
+    !id.0.starts_with(&LISTED)
+}
+
 /// The topic of the events that refund an entry from the account.
 pub(crate) fn topic(entry: &Hash) -> Topic {
     Topic::Record(derive_id("account refund", &entry.0))
 }
 
-fn total(amounts: impl Iterator<Item = Amount>) -> Amount {
+pub(crate) fn total(amounts: impl Iterator<Item = Amount>) -> Amount {
     amounts.fold(Amount::ZERO, |sum, it| sum.add(it).unwrap_or(Amount::MAX))
 }
 
@@ -154,8 +161,14 @@ impl Bank {
         })
     }
 
+    /// The total of an entry's refunds from the account.
+    pub(crate) fn refunded_from_account(&self, entry: &Hash) -> Amount {
+        let refunds = self.past.account_refunds(&self.network.id(), entry);
+        total(refunds.iter().map(|it| it.share(entry)))
+    }
+
     /// What is left of an entry's amount after all its refunds, even those that it does not list yet.
-    pub(crate) fn unrefunded(&self, entry: &EntryState) -> Amount {
+    fn unrefunded(&self, entry: &EntryState) -> Amount {
         let unlisted = self.unlisted_refunds(entry).into_iter().map(|it| it.1);
         let refunded = total(unlisted.chain([entry.refunds.total()]));
         entry.sum().sub(refunded).unwrap_or_default()

@@ -12,6 +12,7 @@ pub use receivable::{Receivable, correction_reference, first_correction, step_re
 pub use refusal::{Refusal, return_id};
 pub(crate) use refusal::{ReturnProgress, refusal_id};
 
+use crate::account_refund::EXCESS;
 use crate::bank::Bank;
 use crate::books::account::{Account, CustomerId, Party};
 use crate::books::transaction::{Key, Transaction};
@@ -217,14 +218,20 @@ fn decision_id(entry: &Hash) -> [u8; 16] {
 }
 
 impl Event {
-    /// The key under which reports show one of this event's transactions. For an instalment it is
-    /// that of the payment's settlement or return, and otherwise the transaction's own.
+    /// The key under which reports show one of this event's transactions. For an instalment or
+    /// a refund's excess it is that of the entry's settlement or return, and otherwise its own.
     pub fn cause(&self, transaction: &Transaction) -> Key {
         match (UnpaidEntry::of(&self.change), ReturnProgress::of(&self.change)) {
             (Some(unpaid), _) => Key::Settle(unpaid.entry),
             (_, Some(progress)) => Key::Return(progress.entry),
-            _ => transaction.key(),
+            _ => self.excess_of().map_or(transaction.key(), Key::Return),
         }
+    }
+
+    /// The signed refund whose excess this event returns to the shop, if any.
+    pub(crate) fn excess_of(&self) -> Option<Hash> {
+        let Change::Refunded { original, refund, .. } = self.change else { return None };
+        (refund == EXCESS).then_some(original)
     }
 
     /// Whether a transaction only sets a debtor's money aside, or gives that back. It pays nobody.

@@ -81,7 +81,11 @@ impl Rebuild<'_, '_> {
             return refund.shares.iter().any(|(id, share)| {
                 self.work.entry(id).is_some_and(|entry| match entry.standing {
                     EntryStatus::Decided(outcome) if outcome != Outcome::Settled => true,
-                    _ => *share > self.work.bank.unrefunded(entry),
+                    // Signed refunds do not count, because they give up their excess.
+                    _ => {
+                        let refunded = self.work.bank.refunded_from_account(id);
+                        *share > entry.sum().sub(refunded).unwrap_or_default()
+                    }
                 })
             });
         }

@@ -13,7 +13,7 @@ use crate::state::event::Change;
 use crate::state::told::is_rejection;
 use crate::state::{EntryContent, EntryStatus, Source};
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::mem;
 use hundi_ledger::id::{Hash, PublicKey, Serial};
@@ -325,14 +325,20 @@ impl Rebuild<'_, '_> {
     }
 
     /// Links refunds to their original payments, and replays those from the account. Then replays
-    /// returns, which give back only what is left.
+    /// returns, which give back only what is left, and takes back what exceeds a sale.
     pub(super) fn finish_refunds(&mut self, replayed: &[Record]) {
+        let mut sales = BTreeSet::new();
         for (refund, account) in mem::take(&mut self.refunds) {
+            sales.extend(self.work.original_of(&refund));
             self.work.mark_refunded(refund);
             self.repay(&refund, account);
         }
-        let from_account = replayed.iter().filter(|it| AccountRefund::of(&it.change).is_some());
-        from_account.for_each(|record| self.replay(record));
+        for record in replayed {
+            if let Some(refund) = AccountRefund::of(&record.change) {
+                sales.extend(refund.shares.iter().map(|it| it.0));
+                self.replay(record);
+            }
+        }
         for id in mem::take(&mut self.returns) {
             self.work.mark_earlier_refunds(id);
             let Some(held) = self.work.entry(&id).cloned() else { continue };
@@ -346,6 +352,12 @@ impl Rebuild<'_, '_> {
                 continue;
             }
             self.work.record_returned(id, &held, back);
+        }
+        for sale in sales {
+            for excess in self.work.excess_refunds(sale) {
+                self.advance(excess.from, excess.currency, excess.amount);
+                self.work.return_excess(excess);
+            }
         }
     }
 }

@@ -3,6 +3,8 @@
 //! settled. Refunds may be partial, never exceed the original, and go only to its payer. Those
 //! [from the account](crate::account_refund) count towards the same total.
 
+mod excess;
+
 use crate::account_refund::{AccountRefund, Request};
 use crate::books::account::Account;
 use crate::debt::HoldReason;

@@ -88,6 +88,10 @@ impl Work<'_> {
         } else if returned && self.bank.unpaid_entry(&id).is_some() {
             self.reject_unpaid(id, Outcome::RejectedRefused);
         }
+        let sale = self.original_of(&id).unwrap_or(id);
+        for excess in self.excess_refunds(sale) {
+            self.return_excess(excess);
+        }
     }
 
     /// Rejects the open entries for which `rejection` finds one in a checkpoint. Nothing else may

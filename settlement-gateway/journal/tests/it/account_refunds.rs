@@ -3,7 +3,6 @@
 use crate::world::*;
 use hundi_journal::account::Account;
 use hundi_journal::account_refund::Request;
-use hundi_journal::audit::audit;
 use hundi_journal::bank::{Bank, HandleError, Profile};
 use hundi_journal::input::{Input, Operation, OperationKind, part_of};
 use hundi_journal::operation::OperateError;
@@ -44,7 +43,8 @@ fn rebuild(bank: &mut Bank, lost: &World, entries: &[&[u8]]) -> Vec<Missing> {
     let records = Vec::from_iter(lost.events.iter().filter_map(Record::of));
     let signed = lost.records.iter().map(|it| it.encode());
     let items = Vec::from_iter(signed.chain(entries.iter().map(|it| it.to_vec())));
-    let rebuilt = bank.rebuild_with(START, [7; 32], &items, (&accounts, &records), &keys(BANK));
+    let entropy = bank.journal_head().0;
+    let rebuilt = bank.rebuild_with(START, entropy, &items, (&accounts, &records), &keys(BANK));
     Vec::from_iter(rebuilt.missing)
 }
 
@@ -125,12 +125,25 @@ fn account_refund_counts_against_a_sale_that_returns_after_it() {
 
 #[test]
 fn rebuild_withholds_a_lost_refund_that_no_longer_fits() {
-    let Sale { mut world, payer, shop, mut shop_log, made } = sale();
+    let Sale { mut world, made, .. } = sale();
     let mut restored = World::of(&world.events, START);
     refund(&mut world, &made, 1, Some(20)).unwrap();
-    restored.submit(&[&shop_log.refund(&shop, &payer, made.id, 30, true).item]);
+    refund(&mut restored, &made, 2, None).unwrap();
     let missing = rebuild(&mut restored.bank, &world, &[]);
     assert_eq!(missing, [Missing::Operation(part_of(&[1; 16], 0))]);
-    assert_eq!(held(&restored.bank), [30, 30]);
-    assert_eq!(audit(network().id(), BANK, &restored.events).findings, []);
+    assert_eq!(held(&restored.bank), [30, 0]);
+}
+
+#[test]
+fn rebuild_takes_back_the_excess_of_a_later_signed_refund() {
+    for spends in [false, true] {
+        let Sale { mut world, payer, shop, mut shop_log, made } = sale();
+        let mut restored = World::of(&world.events, START);
+        refund(&mut world, &made, 1, Some(20)).unwrap();
+        restored.submit(&[&shop_log.refund(&shop, &payer, made.id, 25, spends).item]);
+        for _ in 0..2 {
+            assert_eq!(rebuild(&mut restored.bank, &world, &[]), []);
+            assert_eq!(held(&restored.bank), [30, if spends { 25 } else { 0 }]);
+        }
+    }
 }

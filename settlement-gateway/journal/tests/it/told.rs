@@ -3,11 +3,12 @@
 
 use crate::world::*;
 use hundi_journal::account::Account;
+use hundi_journal::account_refund::Request;
 use hundi_journal::audit::{Finding, audit};
 use hundi_journal::bank::{Bank, Profile};
 use hundi_journal::debt::{Decision, HoldReason};
 use hundi_journal::event::{Change, Event};
-use hundi_journal::input::{Input, Keys, Operation, OperationKind};
+use hundi_journal::input::{Input, Keys, Operation, OperationKind, part_of};
 use hundi_journal::output::{RetryReason, Verdict};
 use hundi_journal::rebuild::Missing;
 use hundi_journal::rebuild::accounts::Accounts;
@@ -320,6 +321,62 @@ fn refund_resettles_after_restore_even_if_original_was_refused() {
     assert!(
         matches!(found(&restored.events)[..], [Finding::OverReturned(_, id)] if id == original.id)
     );
+}
+
+/// The signed refund returns by submission or in a rebuild. The whole journal is then lost again.
+#[test]
+fn lost_refund_pays_only_what_an_account_refund_has_left() {
+    for (signed, from_account, is_submitted) in
+        [(30, 30, true), (20, 20, true), (10, 20, true), (30, 30, false), (20, 20, false)]
+    {
+        let mut world = World::new();
+        let ((shop, mut shop_log), (friend, mut log)) = (world.payer(1, 100), world.payer(2, 100));
+        let sale = log.pay(&friend, &shop, 30);
+        world.submit_one(&sale.item);
+        let mut restored = Restored::of(&world);
+        let refund = shop_log.refund(&shop, &friend, sale.id, signed, true);
+        assert!(settled(&world.submit_one(&refund.item)));
+        let (key, amount) = ([1; 16], Some(amount(from_account)));
+        let request = Request { key, reference: part_of(&key, 0), entry: sale.id, amount };
+        restored.handle(START, Input::RefundSale(request));
+
+        let posted = restored.events.iter().flat_map(|event| &event.transactions);
+        let operations = posted.filter_map(Operation::of).collect();
+        let accounts = Accounts { operations, ..Accounts::of(&restored.bank) };
+        let mut items = Vec::from_iter(world.records.iter().map(|it| it.encode()));
+        items.extend([sale.item.clone(), refund.item.clone()]);
+        let rebuild = |bank: &mut Bank, records: &[Record]| {
+            let rebuilt =
+                bank.rebuild_with(START, [77; 32], &items, (&accounts, records), &keys(BANK));
+            assert!(!rebuilt.missing.iter().any(|it| matches!(it, Missing::Operation(_))));
+            rebuilt.outputs.events
+        };
+        // The shop's reserve has paid the signed refund, and its account only the rest of the sale.
+        let check = |it: &Restored| {
+            assert_eq!(
+                (it.held([1, 2]), it.outcome(&refund)),
+                ([signed, 30], Some(Outcome::Settled))
+            );
+            assert_eq!(audit(network().id(), BANK, &it.events).findings, []);
+        };
+        if is_submitted {
+            restored.meet(&world, &shop);
+            restored.submit(START, &[&refund.item]);
+        } else {
+            let events = rebuild(&mut restored.bank, &[]);
+            restored.events.extend(events);
+        }
+        check(&restored);
+
+        let records = Vec::from_iter(restored.events.iter().filter_map(Record::of));
+        restored.bank = Bank::new(network(), BANK, Profile::default()).unwrap();
+        restored.events = rebuild(&mut restored.bank, &records);
+        check(&restored);
+
+        restored.submit(START, &[&receipt(&friend, &refund, RefusedDeclined, 0)]);
+        assert_eq!(restored.held([2]), [from_account], "a refusal returns only the rest");
+        assert_eq!(audit(network().id(), BANK, &restored.events).findings, []);
+    }
 }
 
 /// The original payment arrived after the backup. The refund settles although the original is never

@@ -95,7 +95,8 @@ fn render(id: &Hash, entry: &EntryState) -> Entry {
         paid_minor: entry.paid.minor(),
         refused: entry.refused,
         verdict: None,
-        refunded_minor: (entry.refunds != Refunds::None).then(|| entry.refunds.total().minor()),
+        refunded_minor: (entry.refunds != Refunds::None)
+            .then(|| entry.refunds.total().min(entry.sum()).minor()),
     }
 }
 

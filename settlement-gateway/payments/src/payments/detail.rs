@@ -21,6 +21,7 @@ use hundi_gateway_types::dto::bookings::StepLine;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::mandates::Via;
 use hundi_journal::account::CustomerId;
+use hundi_journal::account_refund::is_signed;
 use hundi_journal::debt::{Cause, Decision, return_id};
 use hundi_journal::hold::EscrowId;
 use hundi_journal::input::is_part;
@@ -321,11 +322,14 @@ pub(super) async fn refunds_of(app: &Service, id: Hash) -> Result<Vec<(String, u
     let signed = app.with_journal(move |journal| {
         let mut all = Vec::new();
         if let Some(entry) = past.entry(&network, &id) {
-            let from_account = past.account_refunds(&network, &id);
-            let is_signed = |id: &Hash| from_account.iter().all(|it| it.listed_id() != *id);
-            let signed = entry.refunds.standing().filter(|(id, _)| is_signed(id));
-            all.extend(signed.map(|(id, sum)| (id.to_string(), sum.minor())));
-            for it in &from_account {
+            let is_exceeded = entry.refunds.total() > entry.sum();
+            for (refund, sum) in entry.refunds.standing().filter(|it| is_signed(&it.0)) {
+                // The shop has the excess back.
+                let signed = is_exceeded.then(|| past.entry(&network, &refund)).flatten();
+                let excess = signed.map_or(0, |it| it.refunds.total().minor());
+                all.push((refund.to_string(), sum.minor().saturating_sub(excess)));
+            }
+            for it in past.account_refunds(&network, &id) {
                 all.push((PaymentId(it.request.reference).to_string(), it.share(&id).minor()));
             }
         } else if let Some((cleared, taken)) = Cleared::find(&past, &network, &id) {
