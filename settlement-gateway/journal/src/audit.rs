@@ -8,6 +8,7 @@ mod holds;
 mod lost_sales;
 mod payouts;
 mod postings;
+mod refunds;
 mod resume;
 mod seen;
 
@@ -31,6 +32,7 @@ use hundi_ledger::record::entry::{Header, SignedHeader, body_hash};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::sign::{verify, verify_batch};
 use postings::{change_of, credited, debited, debited_from_payee, is_payee, reserve_changes};
+use refunds::Exceeded;
 use seen::{AuditedEntry, AuditedRefund, DoubleSpenders, Grants};
 
 /// An invariant violation. The first field of each variant is the event number.
@@ -157,6 +159,8 @@ pub struct Auditor {
     returned: BTreeMap<Hash, u64>,
     /// Refund entries, by id.
     refunds: BTreeMap<Hash, AuditedRefund>,
+    /// The entries that have refunds from the account.
+    from_account: BTreeMap<Hash, Option<Exceeded>>,
     holds: holds::Holds,
     debts: debts::Debts,
     payouts: payouts::Payouts,
@@ -193,6 +197,7 @@ impl Auditor {
             settled: 0,
             returned: BTreeMap::new(),
             refunds: BTreeMap::new(),
+            from_account: BTreeMap::new(),
             holds: holds::Holds::default(),
             debts: debts::Debts::default(),
             payouts: payouts::Payouts::default(),
@@ -292,6 +297,7 @@ impl Auditor {
         for transaction in &event.transactions {
             self.check_transaction(number, transaction);
         }
+        self.check_account_refund(event);
         self.findings.extend(self.holds.check(event, &self.balances));
         let broken = [
             self.payouts.check(event),
@@ -374,6 +380,8 @@ impl Auditor {
         let broken: Vec<_> =
             broken.map(|(currency, _)| Finding::Sum(self.events, *currency)).collect();
         self.findings.extend(broken);
+        let exceeded = self.lasting_excess();
+        self.findings.extend(exceeded);
         Report {
             events: self.events,
             head: self.head,
@@ -567,7 +575,10 @@ impl Auditor {
             (None, None) => 0,
         };
         if returned > paid && !self.was_settled_before_restore(&original, &by) {
-            self.findings.push(Finding::OverReturned(number, original));
+            match self.from_account.get_mut(&original) {
+                Some(exceeded) => *exceeded = Some(Exceeded { event: number, paid }),
+                None => self.findings.push(Finding::OverReturned(number, original)),
+            }
         }
     }
 

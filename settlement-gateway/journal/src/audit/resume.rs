@@ -4,6 +4,7 @@
 
 use super::Auditor;
 use super::seen::{AuditedEntry, AuditedGrant};
+use crate::account_refund::AccountRefund;
 use crate::books::account::Account;
 use crate::books::transaction::Key;
 use crate::past::{EventHistory, Topic};
@@ -83,6 +84,9 @@ impl Auditor {
             return;
         }
         let past = past.clone().until(self.period.closed);
+        if let Some(refund) = AccountRefund::of(&event.change) {
+            entries.extend(refund.shares.iter().map(|it| it.0));
+        }
         for transaction in &event.transactions {
             match transaction.key() {
                 Key::Settle(id)

@@ -2,8 +2,10 @@
 
 use crate::world::*;
 use hundi_journal::account::Account;
+use hundi_journal::account_refund::Request;
 use hundi_journal::audit::{Finding, audit};
 use hundi_journal::event::{Change, Event};
+use hundi_journal::input::{Input, part_of};
 use hundi_journal::transaction::{Key, Transaction};
 use hundi_ledger::id::Hash;
 
@@ -99,6 +101,30 @@ fn auditor_reports_excessive_or_misposted_refund() {
     let key = Key::Refund(market.refund.id);
     events[at].transactions = vec![Transaction::transfer(key, inr(), from, to, amount(9)).unwrap()];
     assert_eq!(found(&events), [Finding::OverReturned(at as u64 + 1, market.paid[0].id)]);
+}
+
+#[test]
+fn auditor_counts_refunds_from_the_account() {
+    let mut market = Market::new();
+    let (sale, key) = (market.paid[0].id, [1; 16]);
+    let request =
+        Request { key, reference: part_of(&key, 0), entry: sale, amount: Some(amount(15)) };
+    let mut other = World::of(&market.world.events, START);
+    market.world.handle(Input::RefundSale(request)).unwrap();
+    market.world.check();
+    let over = [Finding::OverReturned(market.next(), sale)];
+    assert_eq!(market.found(&[(Key::Return(sale), 5)]), []);
+    assert_eq!(market.found(&[(Key::Return(sale), 6)]), over);
+
+    // Append a refund that fitted another course of the journal.
+    let key = [2; 16];
+    other
+        .handle(Input::RefundSale(Request { key, reference: part_of(&key, 0), ..request }))
+        .unwrap();
+    let second = other.events.iter().rfind(|it| !it.transactions.is_empty()).unwrap().clone();
+    let mut events = market.world.events.clone();
+    events.push(Event { number: market.next(), ..second });
+    assert_eq!(found(&events), over);
 }
 
 #[test]

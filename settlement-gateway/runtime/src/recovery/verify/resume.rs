@@ -16,7 +16,7 @@ use std::path::Path;
 /// The stored state, in the data directory. It is a cache: without it, an audit starts at event 1.
 const FILE: &str = "audit-state";
 /// Keys the file's checksum. Change it whenever the auditor's state or checks change.
-const CONTEXT: &str = "hundi audit state 2";
+const CONTEXT: &str = "hundi audit state 3";
 
 /// Audits the events of `past` that follow the state stored in `dir`, and compares the journal hash
 /// with `head`. Returns the outcome and the number of events that were not read again. Any finding
