@@ -89,8 +89,7 @@ impl Fact {
         self.is_derived()
             || matches!(
                 self.kind,
-                COVER | PAYOUT | FINDING | REIMBURSEMENT | RECEIVABLE
-                    ..=ADVANCE_WRITE_OFF | ACCOUNT_REFUND
+                COVER | PAYOUT | FINDING | REIMBURSEMENT | RECEIVABLE..=ACCOUNT_REFUND
             )
     }
 
