@@ -340,14 +340,15 @@ fn lost_refund_pays_only_what_an_account_refund_has_left() {
         let request = Request { key, reference: part_of(&key, 0), entry: sale.id, amount };
         restored.handle(START, Input::RefundSale(request));
 
-        let posted = restored.events.iter().flat_map(|event| &event.transactions);
-        let operations = posted.filter_map(Operation::of).collect();
-        let accounts = Accounts { operations, ..Accounts::of(&restored.bank) };
         let mut items = Vec::from_iter(world.records.iter().map(|it| it.encode()));
         items.extend([sale.item.clone(), refund.item.clone()]);
-        let rebuild = |bank: &mut Bank, records: &[Record]| {
+        let rebuild = |bank: &mut Bank, exported: &[Event]| {
+            let posted = exported.iter().flat_map(|event| &event.transactions);
+            let operations = posted.filter_map(Operation::of).collect();
+            let accounts = Accounts { operations, ..Accounts::of(&world.bank) };
+            let records = Vec::from_iter(exported.iter().filter_map(Record::of));
             let rebuilt =
-                bank.rebuild_with(START, [77; 32], &items, (&accounts, records), &keys(BANK));
+                bank.rebuild_with(START, [77; 32], &items, (&accounts, &records), &keys(BANK));
             assert!(!rebuilt.missing.iter().any(|it| matches!(it, Missing::Operation(_))));
             rebuilt.outputs.events
         };
@@ -363,14 +364,13 @@ fn lost_refund_pays_only_what_an_account_refund_has_left() {
             restored.meet(&world, &shop);
             restored.submit(START, &[&refund.item]);
         } else {
-            let events = rebuild(&mut restored.bank, &[]);
+            let events = rebuild(&mut restored.bank, &restored.events);
             restored.events.extend(events);
         }
         check(&restored);
 
-        let records = Vec::from_iter(restored.events.iter().filter_map(Record::of));
         restored.bank = Bank::new(network(), BANK, Profile::default()).unwrap();
-        restored.events = rebuild(&mut restored.bank, &records);
+        restored.events = rebuild(&mut restored.bank, &restored.events);
         check(&restored);
 
         restored.submit(START, &[&receipt(&friend, &refund, RefusedDeclined, 0)]);
