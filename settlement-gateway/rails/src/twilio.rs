@@ -29,6 +29,11 @@ impl Twilio {
         }
     }
 
+    /// Whether a rejection blames the bank's credentials, balance or rate limit, and not the message.
+    pub fn is_account_problem(rejection: &str) -> bool {
+        ["(HTTP 401)", "(HTTP 429)"].iter().any(|it| rejection.ends_with(it))
+    }
+
     /// Queues a message to a number in E.164 form. Repeating the call sends it again.
     pub fn send_sms(&self, to: &str, text: &str) -> Result<Submitted, CallError> {
         let is_service = self.from.starts_with("MG") && self.from.len() == 34;

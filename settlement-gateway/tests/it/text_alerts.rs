@@ -18,7 +18,7 @@ use hundi_ledger::join::JoiningDevice;
 use hundi_ledger::record::receipt::PayeeVerdict::RefusedDeclined;
 use hundi_ledger::sign::SecretKey;
 use hundi_people::Person;
-use hundi_rails::simulator::{Behaviour, Provider, Simulator};
+use hundi_rails::simulator::{AccountRefusal, Behaviour, Provider, Simulator};
 use serde_json::{Value, json};
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -269,6 +269,45 @@ fn refused_message_is_retried_and_unconfirmed_one_is_not() {
         assert_eq!(site.amounts_so_far(bank, &hers).len(), 3);
         assert_eq!(calls.load(Ordering::SeqCst), 6);
     });
+}
+
+#[test]
+fn messages_outlast_a_week_without_credit_at_the_provider() {
+    let site = Site::new();
+    site.setup(TextAlerts::Each).run(|bank, _| {
+        let (_, hers) = member(bank, "Asha", 1);
+        let calls = site.answer(&[]);
+        site.sms.set_refusal(Some(AccountRefusal::EmptyWallet));
+        withdraw(bank, &hers, 100);
+        for day in 1..=7 {
+            wait_for("an attempt", || (calls.load(Ordering::SeqCst) >= day).then_some(()));
+            advance(bank, DAY);
+        }
+        withdraw(bank, &hers, 200);
+        site.sms.set_refusal(None);
+        advance(bank, DAY);
+        assert_eq!(site.amounts_so_far(bank, &hers), ["1.00", "2.00"]);
+    });
+}
+
+#[test]
+fn start_without_the_provider_loses_no_alert() {
+    let site = Site::new();
+    site.create(&[]);
+    let (process, bank) = site.start("each");
+    let (_, hers) = member(&bank, "Asha", 1);
+    assert_eq!(site.amounts_so_far(&bank, &hers), [""; 0]);
+    drop(process);
+
+    configure_rails(&site.path("bank"), "").unwrap();
+    let (process, bank) = site.start("each");
+    until(&bank, "/v1/rails", |it| it["sms_error"].is_string());
+    withdraw(&bank, &hers, 200);
+    drop(process);
+
+    configure_rails(&site.path("bank"), &site.rails()).unwrap();
+    let (_process, bank) = site.start("each");
+    assert_eq!(site.amounts_so_far(&bank, &hers), ["2.00"]);
 }
 
 #[test]

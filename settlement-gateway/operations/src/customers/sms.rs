@@ -11,7 +11,7 @@ use std::sync::Arc;
 pub(crate) enum Delivery {
     Accepted,
     Refused,
-    /// The provider was not reached.
+    /// The provider was not reached, or takes no message from the bank at present.
     NotSent,
     /// The provider may have sent the message, or may yet do so.
     Unknown,
@@ -26,6 +26,9 @@ pub(crate) async fn send(
 ) -> Delivery {
     let (delivery, error) = match run_on_thread(move |_| provider.send_sms(&phone, &text)).await {
         Ok(Ok(Submitted::Accepted | Submitted::Checkout(_))) => (Delivery::Accepted, None),
+        Ok(Ok(Submitted::Rejected(message))) if Twilio::is_account_problem(&message) => {
+            (Delivery::NotSent, Some(message))
+        }
         Ok(Ok(Submitted::Rejected(message))) => (Delivery::Refused, Some(message)),
         Ok(Err(error @ CallError::NotSent(_))) => (Delivery::NotSent, Some(error.to_string())),
         Ok(Err(error)) => (Delivery::Unknown, Some(error.to_string())),

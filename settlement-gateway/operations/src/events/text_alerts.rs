@@ -40,8 +40,9 @@ const DIGEST_TIME: Time = Time::constant(8, 0, 0, 0);
 const DAY_MESSAGES_MAX: u32 = 100;
 /// Seconds until the next attempt after each refusal. The refusal after the last one is final.
 const RETRY_DELAYS: [u64; 5] = [60, 600, 3_600, 21_600, 86_400];
-/// Seconds without attempts once the provider has not answered, since each may lose its message.
-const OUTAGE_PAUSE: u64 = 60;
+/// Seconds without attempts after each failure in a row. The last one repeats. They grow because an
+/// attempt that gets no answer loses its message.
+const OUTAGE_PAUSES: [u64; 5] = [60, 120, 240, 480, 900];
 
 const NO_PROVIDER: &str = "`text_alerts` is on, but the rails file has no [sms] section";
 
@@ -49,8 +50,10 @@ const NO_PROVIDER: &str = "`text_alerts` is on, but the rails file has no [sms] 
 struct Alerter {
     follower: Follower,
     schedule: Schedule,
-    /// When the provider last failed to answer, by the bank's clock.
-    outage_at: Option<u64>,
+    /// When the last attempt began, if it failed, and the index of its pause.
+    outage: Option<(u64, usize)>,
+    /// Claimed alerts that were not sent, until the database has taken them back.
+    unsent: Vec<Alert>,
 }
 
 pub fn job() -> Job {
@@ -60,13 +63,13 @@ pub fn job() -> Job {
 
 impl Alerter {
     async fn round(&mut self, app: &Service) -> Result<Next, Problem> {
-        let is_on = app.state.config.text_alerts != TextAlerts::Off;
-        let Some(provider) = app.rails.sms.as_ref().filter(|_| is_on) else {
-            if is_on {
-                tracing::warn!("{NO_PROVIDER}, so no customer is alerted");
-                *app.domain::<ExternalState>().sms_error() = Some(NO_PROVIDER.to_owned());
-            }
+        if app.state.config.text_alerts == TextAlerts::Off {
             return app.with_db(queue::stop).await.map(|()| Next::Done);
+        }
+        let Some(provider) = app.rails.sms.as_ref() else {
+            tracing::warn!("{NO_PROVIDER}, so this gateway alerts no customer");
+            *app.domain::<ExternalState>().sms_error() = Some(NO_PROVIDER.to_owned());
+            return Ok(Next::Done);
         };
         // Read the time first, so that a digest which is due has all of its day's debits.
         let now = app.clock.now();
@@ -123,19 +126,34 @@ impl Alerter {
         provider: &Arc<Twilio>,
         now: u64,
     ) -> Result<Next, Problem> {
-        if self.outage_at.is_some_and(|at| now.abs_diff(at) < OUTAGE_PAUSE) {
+        self.requeue(app).await?;
+        if self.outage.is_some_and(|(at, pause)| now.abs_diff(at) < OUTAGE_PAUSES[pause]) {
             return Ok(Next::Wait);
         }
         let mut due = app.with_db(move |db| queue::due(db, now, MESSAGES_MAX)).await?;
         let next = if due.is_empty() { Next::Wait } else { Next::Again };
         due.dedup_by(|one, other| one.message == other.message);
         for alert in due {
-            if let Some(Delivery::NotSent | Delivery::Unknown) = send(app, provider, alert).await? {
-                self.outage_at = Some(app.clock.now());
+            let begun = app.clock.now();
+            let Some((delivery, unsent)) = send(app, provider, alert).await? else { continue };
+            let pause = self.outage.map_or(0, |(_, last)| (last + 1).min(OUTAGE_PAUSES.len() - 1));
+            let is_outage = matches!(delivery, Delivery::NotSent | Delivery::Unknown);
+            (self.outage, self.unsent) = (is_outage.then_some((begun, pause)), unsent);
+            self.requeue(app).await?;
+            if is_outage {
                 return Ok(Next::Wait);
             }
         }
         Ok(next)
+    }
+
+    async fn requeue(&mut self, app: &Service) -> Result<(), Problem> {
+        if !self.unsent.is_empty() {
+            let unsent = self.unsent.clone();
+            app.with_db(move |db| queue::enqueue(db, &unsent)).await?;
+            self.unsent.clear();
+        }
+        Ok(())
     }
 }
 
@@ -176,12 +194,13 @@ impl Schedule {
     }
 }
 
-/// Sends the message that `first` is part of, unless its debits are claimed already.
+/// Sends the message that `first` is part of, unless its debits are claimed already. Returns the
+/// outcome, and the alerts for its next attempt.
 async fn send(
     app: &Service,
     provider: &Arc<Twilio>,
     first: Alert,
-) -> Result<Option<Delivery>, Problem> {
+) -> Result<Option<(Delivery, Vec<Alert>)>, Problem> {
     let Alert { message, debit } = first;
     let account = CustomerId(debit.account);
     // Whatever can fail comes before the claim.
@@ -212,15 +231,12 @@ async fn send(
             ..message
         }),
     };
-    if let Some(message) = retry {
-        // Each attempt needs a claim of its own.
-        let renew = |it: Debit| Debit { id: derive_id(&it.id, b"again"), ..it };
-        let again =
-            debits.into_iter().map(renew).map(|debit| Alert { message: message.clone(), debit });
-        let again = Vec::from_iter(again);
-        app.with_db(move |db| queue::enqueue(db, &again)).await?;
-    }
-    Ok(Some(delivery))
+    let Some(message) = retry else { return Ok(Some((delivery, Vec::new()))) };
+    // Each attempt needs a claim of its own.
+    let renew = |it: Debit| Debit { id: derive_id(&it.id, b"again"), ..it };
+    let again =
+        debits.into_iter().map(renew).map(|debit| Alert { message: message.clone(), debit });
+    Ok(Some((delivery, again.collect())))
 }
 
 /// Returns the number to which an account's alerts go.
