@@ -103,6 +103,7 @@ impl Site {
 }
 
 fn amount(message: &str) -> String {
+    let message = message.replace(" रुपये", " INR");
     message.split(" INR").next().unwrap().rsplit(' ').next().unwrap().to_owned()
 }
 
@@ -343,7 +344,7 @@ fn joining_records_consent_and_sets_the_language_of_alerts() {
         assert_eq!(consents(), given);
 
         withdraw(bank, &hers, 100);
-        site.read_until("1.00 INR कटे");
+        site.read_until("1.00 रुपये कटे");
         assert_eq!(bank.post(&details(&hers), &json!({ "language": "Klingon" })).0, 400);
         assert_eq!(bank.ok(&details(&hers), &json!({ "language": "en-IN" }))["language"], "en");
         withdraw(bank, &hers, 200);

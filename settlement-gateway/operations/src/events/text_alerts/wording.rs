@@ -22,7 +22,7 @@ pub(super) struct Context<'a> {
 impl Context<'_> {
     /// Describes one debit, or the parts of one. Returns `None` if there is none.
     pub(super) fn single(&self, parts: &[Debit], name: Option<&str>) -> Option<String> {
-        let (first, (account, sum)) = (parts.first()?, account_and_total(parts)?);
+        let (first, (account, sum)) = (parts.first()?, self.account_and_total(parts)?);
         let (bank, when) = (self.bank, self.zone.moment(first.at));
         let what = match (self.kind(first.kind), name) {
             (Some(kind), Some(name)) => format!(" ({kind}: {})", shorten(name)),
@@ -34,14 +34,16 @@ impl Context<'_> {
                 "{bank}: {sum} debited from account {account} on {when}{what}. Not you? Tell the bank."
             ),
             Language::Hi => {
-                format!("{bank}: खाते {account} से {sum} कटे, {when}{what}। आपने नहीं किया? बैंक को बताएँ।")
+                format!(
+                    "{bank}: {when} को आपके खाते {account} से {sum} कटे{what}। आपने नहीं किया तो बैंक को बताएँ।"
+                )
             }
         })
     }
 
     /// Describes an account's debits on `day`. Returns `None` if there is none.
     pub(super) fn digest(&self, day: &str, debits: &[Debit]) -> Option<String> {
-        let (bank, (account, sum)) = (self.bank, account_and_total(debits)?);
+        let (bank, (account, sum)) = (self.bank, self.account_and_total(debits)?);
         let currency = parse_currency(&debits.first()?.currency).ok()?;
         let amounts = debits.iter().take(LISTED_MAX).map(|it| show_number(it.minor, currency));
         let amounts = Vec::from_iter(amounts).join(" + ");
@@ -56,7 +58,7 @@ impl Context<'_> {
                 "{bank}: {sum} debited from account {account} on {day}{list}. Not you? Tell the bank."
             ),
             Language::Hi => format!(
-                "{bank}: {day} को खाते {account} से {sum} कटे{list}। आपने नहीं किया? बैंक को बताएँ।"
+                "{bank}: {day} को आपके खाते {account} से {sum} कटे{list}। आपने नहीं किया तो बैंक को बताएँ।"
             ),
         })
     }
@@ -65,8 +67,8 @@ impl Context<'_> {
         let [english, hindi] = match kind {
             DebitKind::Offline => ["offline payment", "ऑफ़लाइन भुगतान"],
             DebitKind::Online => ["payment", "भुगतान"],
-            DebitKind::Cash => ["cash", "नकद"],
-            DebitKind::Refund => ["refund", "रिफ़ंड"],
+            DebitKind::Cash => ["cash", "नकद निकाले"],
+            DebitKind::Refund => ["refund", "पैसे लौटाए"],
             DebitKind::Return => ["payment returned", "भुगतान लौटाया"],
             DebitKind::Other => return None,
         };
@@ -75,15 +77,19 @@ impl Context<'_> {
             Language::Hi => hindi,
         })
     }
-}
 
-/// Returns the end of the debited account's number, and the total with its currency.
-fn account_and_total(debits: &[Debit]) -> Option<(String, String)> {
-    let first = debits.first()?;
-    let digits = AccountNumber::from_account(&CustomerId(first.account)).digits();
-    let total = debits.iter().map(|it| it.minor).fold(0, u64::saturating_add);
-    let total = show(total, parse_currency(&first.currency).ok()?);
-    Some((format!("*{}", &digits[digits.len() - 4..]), total))
+    /// Returns the end of the debited account's number, and the total with its currency.
+    fn account_and_total(&self, debits: &[Debit]) -> Option<(String, String)> {
+        let first = debits.first()?;
+        let digits = AccountNumber::from_account(&CustomerId(first.account)).digits();
+        let total = debits.iter().map(|it| it.minor).fold(0, u64::saturating_add);
+        let currency = parse_currency(&first.currency).ok()?;
+        let total = match (self.language, first.currency.as_str()) {
+            (Language::Hi, "INR") => format!("{} रुपये", show_number(total, currency)),
+            _ => show(total, currency),
+        };
+        Some((format!("*{}", &digits[digits.len() - 4..]), total))
+    }
 }
 
 /// Cuts a long name after a word, because a cut within one can change a syllable in Indian scripts.
@@ -112,6 +118,14 @@ mod tests {
         assert!(text.contains("(offline payment: Lakshmi Narayanan Kirana)"), "{text}");
         assert!(text.is_ascii() && text.len() <= 160, "{text}");
         assert_eq!(shorten("श्री लक्ष्मी नारायण किराना भंडार"), "श्री लक्ष्मी नारायण");
+    }
+
+    #[test]
+    fn hindi_alert_says_rupees() {
+        let zone = Zone::default();
+        let context = Context { bank: "Sahakari", zone: &zone, language: Language::Hi };
+        let text = context.single(&[debit(30_000)], None).unwrap();
+        assert!(text.contains("से 300.00 रुपये कटे (ऑफ़लाइन भुगतान)।"), "{text}");
     }
 
     #[test]
