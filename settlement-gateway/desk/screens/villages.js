@@ -19,6 +19,7 @@ import { money, number, say, sayMany } from "/desk/words.js";
  */
 
 const REFRESH_MS = 60_000;
+const ROWS_PER_PAGE = 25;
 const DAY_S = 86_400;
 const COUNTS = /** @type {const} */ (["unsettled", "missing", "expiring", "expired"]);
 const DEADLINES = /** @type {const} */ (["limits_until", "cover_until", "claims_until"]);
@@ -68,7 +69,7 @@ const Legend = () => html`<p class="soft small">${say("village-timeline-span", {
 
 /** @param {{ place: Place }} props */
 export function Villages({ place }) {
-  const asked = useData(at(["villages"], { order: "urgency", after: place.query.after }), REFRESH_MS);
+  const asked = useData(at(["villages"], { order: "urgency", limit: ROWS_PER_PAGE, after: place.query.after }), REFRESH_MS);
   /** @type {import("/desk/rails/state.js").Column<Summary>[]} */
   const columns = [
     { name: say("field-village"), kind: "main", show: nameOf },

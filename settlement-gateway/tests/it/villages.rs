@@ -317,7 +317,7 @@ fn contact_of_a_shop_that_only_receives_counts_and_survives_a_restart() {
 }
 
 #[test]
-fn villages_command_lists_every_page() {
+fn villages_command_lists_all_with_one_request() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init_bank(&dir);
@@ -332,6 +332,10 @@ fn villages_command_lists_every_page() {
     }
     settle(&bank, 11, 9, &json!({ "box": BOX }));
     assert_eq!(run(&dir, &["villages"])["villages"].as_array().unwrap().len(), 27);
+    for (query, count) in [("", 25), ("?order=urgency", 27), ("?order=urgency&limit=25", 25)] {
+        let page = bank.read(&format!("/v1/villages{query}"));
+        assert_eq!(page["villages"].as_array().unwrap().len(), count, "{query}");
+    }
     let start = format!(
         "box {BOX}: no courier is due\n  last contact  never\n  phones        1\n  \
          reserved      4.00 INR\n  limits until  "

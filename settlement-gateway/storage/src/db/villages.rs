@@ -18,8 +18,8 @@ const VILLAGES: Collection<Village> = Collection::of("village");
 /// The name of each account's village. The id is the canonical name, a zero byte and the account, so
 /// that a village's accounts are adjacent, and villages sort by name.
 const RESIDENTS: Collection<String> = Collection::of("village resident");
-/// When each villager's device last reached the bank, in Unix seconds, by its key.
-const CONTACTS: Collection<u64> = Collection::of_work("village contact");
+/// Each villager's device, and when it last reached the bank, in Unix seconds. The id is its key.
+const CONTACTS: Collection<([u8; 32], u64)> = Collection::of_work("village contact");
 
 /// Returns an account's default settings: no local relay to the bank, and the default cap on
 /// unsettled offline payments and days for which an offline spending limit is valid.
@@ -149,6 +149,26 @@ pub struct Place {
     pub courier_days: Option<u8>,
 }
 
+impl Place {
+    fn admit(&mut self, account: CustomerId, terms: Village) {
+        let days = terms.courier().map(|it| it.every_days);
+        self.courier_days = self.courier_days.into_iter().chain(days).min();
+        self.accounts.push(account);
+        self.boxes.extend(terms.near);
+    }
+}
+
+/// Returns one village, unless it has no account.
+pub fn place(db: &dyn Database, village: &VillageName) -> Result<Option<Place>, StoreError> {
+    let rows = RESIDENTS.between(db, &bound(village, 0), &bound(village, 1), i32::MAX as usize)?;
+    let Some((_, name)) = rows.first() else { return Ok(None) };
+    let mut place = Place { key: village.canonical(), name: name.clone(), ..Place::default() };
+    for account in rows.iter().filter_map(|(id, _)| id.last_chunk().copied().map(CustomerId)) {
+        place.admit(account, for_account(db, &account)?);
+    }
+    Ok(Some(place))
+}
+
 /// Returns all places, by key. No account is in two.
 pub fn places(db: &dyn Database) -> Result<Vec<Place>, StoreError> {
     let account_of = |id: &[u8]| id.last_chunk().copied().map(CustomerId);
@@ -159,11 +179,7 @@ pub fn places(db: &dyn Database) -> Result<Vec<Place>, StoreError> {
     let mut places = BTreeMap::<String, Place>::new();
     let mut add = |key: String, (name, is_box), account, terms: Village| {
         let new = |key: &String| Place { key: key.clone(), name, is_box, ..Place::default() };
-        let place = places.entry(key).or_insert_with_key(new);
-        let days = terms.courier().map(|it| it.every_days);
-        place.courier_days = place.courier_days.into_iter().chain(days).min();
-        place.accounts.push(account);
-        place.boxes.extend(terms.near);
+        places.entry(key).or_insert_with_key(new).admit(account, terms);
     };
     for (id, name) in RESIDENTS.rest(db, &[])? {
         if let (Some(account), Ok(village)) = (account_of(&id), name.parse::<VillageName>()) {
@@ -179,10 +195,13 @@ pub fn places(db: &dyn Database) -> Result<Vec<Place>, StoreError> {
     Ok(places.into_values().collect())
 }
 
-/// Returns when each villager's device last reached the bank, as far as that is stored.
-pub fn contacts(db: &dyn Database) -> Result<BTreeMap<PublicKey, u64>, StoreError> {
-    let rows = CONTACTS.rest(db, &[])?.into_iter();
-    rows.map(|(id, at)| Ok((PublicKey(CONTACTS.sized_id(id)?), at))).collect()
+/// Returns when these accounts' devices last reached the bank, as far as that is stored.
+pub fn contacts(
+    db: &dyn Database,
+    accounts: &[[u8; 16]],
+) -> Result<BTreeMap<PublicKey, u64>, StoreError> {
+    let rows = CONTACTS.about_any(db, accounts)?.into_iter();
+    Ok(rows.map(|(device, at)| (PublicKey(device), at)).collect())
 }
 
 /// Stores the times at which these accounts' devices last reached the bank.
@@ -194,7 +213,7 @@ pub fn set_contacts(
         let mut statements = Vec::new();
         for (device, account, at) in page {
             statements.push(CONTACTS.forgetting(&device.0));
-            statements.push(CONTACTS.adding(&device.0, Some(account.0), at)?);
+            statements.push(CONTACTS.adding(&device.0, Some(account.0), &(device.0, *at))?);
         }
         db.change(&statements)?;
     }

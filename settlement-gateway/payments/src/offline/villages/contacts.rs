@@ -4,6 +4,7 @@
 //! Contacts are noted in memory. The villages job stores those of villagers, for restarts and for
 //! other gateways.
 
+use super::phone::Phone;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_storage::db::villages;
@@ -30,20 +31,28 @@ pub fn note_contact(app: &Service, device: PublicKey) {
     noted(app).insert(device, app.clock.now());
 }
 
-/// The last contacts that are known at one moment.
+/// Notes the devices that are connected now.
+pub(super) async fn note_peers(app: &Service) -> Result<(), Problem> {
+    let peers = app.daemon.ask(|engine, _| engine.peers()).await?;
+    for author in peers.iter().filter_map(|it| it.author).filter(|it| it.bank == app.number) {
+        note_contact(app, author.key);
+    }
+    Ok(())
+}
+
+/// The last contacts of one village's phones.
 pub(super) struct Contacts {
     noted: Times,
     stored: Times,
 }
 
 impl Contacts {
-    pub(super) async fn load(app: &Service) -> Result<Self, Problem> {
-        let peers = app.daemon.ask(|engine, _| engine.peers()).await?;
-        for author in peers.iter().filter_map(|it| it.author).filter(|it| it.bank == app.number) {
-            note_contact(app, author.key);
-        }
-        let mut all = Self { stored: app.with_db(villages::contacts).await?, noted: Times::new() };
-        all.noted.clone_from(&noted(app));
+    pub(super) async fn load(app: &Service, phones: &[Phone]) -> Result<Self, Problem> {
+        let mut accounts = Vec::from_iter(phones.iter().map(|it| it.account.0));
+        accounts.dedup();
+        let stored = app.with_db(move |db| villages::contacts(db, &accounts)).await?;
+        let recent = phones.iter().filter_map(|it| Some((it.key, *noted(app).get(&it.key)?)));
+        let mut all = Self { noted: recent.collect(), stored };
         // A clock that ran ahead must not hide a silence.
         let latest = app.clock.now() + STORE_INTERVAL_S;
         for times in [&mut all.noted, &mut all.stored] {
@@ -56,20 +65,10 @@ impl Contacts {
         self.noted.get(device).max(self.stored.get(device)).copied()
     }
 
-    /// Stores the contacts of these devices that have moved on.
-    pub(super) async fn store(
-        &self,
-        app: &Service,
-        devices: Vec<(PublicKey, CustomerId)>,
-    ) -> Result<(), Problem> {
-        let moved = Vec::from_iter(devices.into_iter().filter_map(|(device, account)| {
-            let at = *self.noted.get(&device)?;
-            let is_due = self.stored.get(&device).is_none_or(|it| it + STORE_INTERVAL_S <= at);
-            is_due.then_some((device, account, at))
-        }));
-        if moved.is_empty() {
-            return Ok(());
-        }
-        app.with_db(move |db| villages::set_contacts(db, &moved)).await
+    /// Returns a phone's contact if it has moved on far enough to be stored.
+    pub(super) fn to_store(&self, phone: &Phone) -> Option<(PublicKey, CustomerId, u64)> {
+        let at = *self.noted.get(&phone.key)?;
+        let is_due = self.stored.get(&phone.key).is_none_or(|it| it + STORE_INTERVAL_S <= at);
+        is_due.then_some((phone.key, phone.account, at))
     }
 }

@@ -1,7 +1,7 @@
 //! Where the courier must go: each village's last contact, its money and its first deadlines, for
 //! staff and for the metrics. A box counts as a village for those of its accounts that have none.
 
-use super::contacts::Contacts;
+use super::contacts::{Contacts, note_peers};
 use super::phone::{Deadlines, Phone};
 use hundi_gateway_service::Service;
 use hundi_gateway_service::command::Call;
@@ -44,7 +44,7 @@ const SURVEY_REST: (u32, Duration) = (100, Duration::from_secs(600));
 #[derive(Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Filter {
-    /// `name`, the default, or `urgency` for the most urgent first.
+    /// `name`, the default, or `urgency` for the most urgent first, on one page unless `limit` is set.
     #[param(value_type = Option<String>)]
     order: Option<VillageOrder>,
 }
@@ -54,16 +54,17 @@ pub(super) async fn list(
     filter: Filter,
     page: Page,
 ) -> Result<Villages, Problem> {
-    let page = page.at_most(VILLAGES_PER_PAGE)?;
-    let (mut places, contacts) = load(&app).await?;
+    let mut places = app.with_db(villages::places).await?;
     if filter.order == Some(VillageOrder::Urgency) {
-        let (mut villages, _) = survey(&app, places, &contacts).await?;
+        // Each page would survey all villages, so the default is a single one.
+        let mut villages = survey(&app, places).await?;
         villages.sort_by_key(|it| {
             (it.status, it.first_deadline().unwrap_or(u64::MAX), it.phones == 0, it.last_contact)
         });
         let next = page.cut(&mut villages, |it| it.name.clone())?;
         return Ok(Villages { villages, next });
     }
+    let page = page.at_most(VILLAGES_PER_PAGE)?;
     if let Some(after) = &page.after {
         let after = canonical(after)?;
         places.retain(|it| it.key > after);
@@ -71,14 +72,20 @@ pub(super) async fn list(
     let size = page.size()?;
     let next = (places.len() > size).then(|| places[size - 1].name.clone());
     places.truncate(size);
-    Ok(Villages { villages: survey(&app, places, &contacts).await?.0, next })
+    Ok(Villages { villages: survey(&app, places).await?, next })
 }
 
 pub(super) async fn show(Call { app, at: name, .. }: Call) -> Result<VillageDetail, Problem> {
-    let (key, (places, contacts)) = (canonical(&name)?, load(&app).await?);
-    let place = places.into_iter().find(|it| it.key == key);
+    let place = if name.parse::<BoxName>().is_ok() {
+        let key = canonical(&name)?;
+        app.with_db(villages::places).await?.into_iter().find(|it| it.key == key)
+    } else {
+        let village = name.parse::<VillageName>().map_err(Problem::input)?;
+        app.with_db(move |db| villages::place(db, &village)).await?
+    };
     let place = place.ok_or_else(|| Problem::not_found("no account is in this village"))?;
-    let (village, phones) = summarise(&app, place, &contacts).await?;
+    note_peers(&app).await?;
+    let (village, phones, _) = summarise(&app, place).await?;
     let (now, bank) = (app.clock.now(), app.number);
     let mut phones = Vec::from_iter(phones.into_iter().map(|phone| {
         let held = phone.deadlines(village.last_contact);
@@ -121,15 +128,23 @@ pub fn job() -> Job {
                 if !last.is_due(app, SURVEY_INTERVAL_S) {
                     return Ok(Next::Idle);
                 }
-                let (places, contacts) = load(app).await?;
-                let (villages, phones) = survey(app, places, &contacts).await?;
-                app.monitor.metrics.set_villages(&villages);
-                let devices = phones.iter().map(|it| (it.key, it.account)).collect();
-                contacts.store(app, devices).await.map(|()| Next::Wait)
+                refresh(app).await.map(|()| Next::Wait)
             })
         },
     );
     job.resting(SURVEY_REST.0, Duration::ZERO..=SURVEY_REST.1)
+}
+
+async fn refresh(app: &Service) -> Result<(), Problem> {
+    note_peers(app).await?;
+    let (mut summaries, mut moved) = (Vec::new(), Vec::new());
+    for place in app.with_db(villages::places).await? {
+        let (summary, phones, contacts) = summarise(app, place).await?;
+        summaries.push(summary);
+        moved.extend(phones.iter().filter_map(|it| contacts.to_store(it)));
+    }
+    app.monitor.metrics.set_villages(&summaries);
+    app.with_db(move |db| villages::set_contacts(db, &moved)).await
 }
 
 fn canonical(name: &str) -> Result<String, Problem> {
@@ -139,29 +154,19 @@ fn canonical(name: &str) -> Result<String, Problem> {
     }
 }
 
-async fn load(app: &Service) -> Result<(Vec<Place>, Contacts), Problem> {
-    Ok((app.with_db(villages::places).await?, Contacts::load(app).await?))
-}
-
-async fn survey(
-    app: &Service,
-    places: Vec<Place>,
-    contacts: &Contacts,
-) -> Result<(Vec<VillageSummary>, Vec<Phone>), Problem> {
-    let (mut summaries, mut all) = (Vec::new(), Vec::new());
+async fn survey(app: &Service, places: Vec<Place>) -> Result<Vec<VillageSummary>, Problem> {
+    note_peers(app).await?;
+    let mut summaries = Vec::new();
     for place in places {
-        let (summary, phones) = summarise(app, place, contacts).await?;
-        summaries.push(summary);
-        all.extend(phones);
+        summaries.push(summarise(app, place).await?.0);
     }
-    Ok((summaries, all))
+    Ok(summaries)
 }
 
 async fn summarise(
     app: &Service,
     place: Place,
-    contacts: &Contacts,
-) -> Result<(VillageSummary, Vec<Phone>), Problem> {
+) -> Result<(VillageSummary, Vec<Phone>, Contacts), Problem> {
     let (mut phones, mut past) = (Vec::new(), EventHistory::default());
     // Query in pages, so that payment settlement can run in between.
     for page in place.accounts.chunks(DB_PAGE_ROWS).map(Vec::from) {
@@ -174,12 +179,13 @@ async fn summarise(
         phones.extend(found);
         past = history;
     }
+    let contacts = Contacts::load(app, &phones).await?;
     // A frozen phone may be anywhere, and tells nothing of its village.
     let (network, active) = (app.network, phones.iter().filter(|it| !it.is_frozen));
     let devices = active.clone().map(|phone| (phone.changed, phone.key)).collect();
     let signed = app.with_journal(move |_| Ok(last_record(&past, &network, devices))).await?;
     let last_contact = active.filter_map(|it| contacts.of(&it.key)).max().max(signed);
-    Ok((assess(place, &phones, last_contact, app.clock.now()), phones))
+    Ok((assess(place, &phones, last_contact, app.clock.now()), phones, contacts))
 }
 
 fn assess(place: Place, phones: &[Phone], last_contact: Option<u64>, now: u64) -> VillageSummary {
