@@ -300,13 +300,13 @@ fn start_without_the_provider_loses_no_alert() {
     assert_eq!(site.amounts_so_far(&bank, &hers), [""; 0]);
     drop(process);
 
-    configure_rails(&site.path("bank"), "").unwrap();
+    fs::write(site.path("bank/rails.toml"), "").unwrap();
     let (process, bank) = site.start("each");
     until(&bank, "/v1/rails", |it| it["sms_error"].is_string());
     withdraw(&bank, &hers, 200);
     drop(process);
 
-    configure_rails(&site.path("bank"), &site.rails()).unwrap();
+    fs::write(site.path("bank/rails.toml"), site.rails()).unwrap();
     let (_process, bank) = site.start("each");
     assert_eq!(site.amounts_so_far(&bank, &hers), ["2.00"]);
 }
