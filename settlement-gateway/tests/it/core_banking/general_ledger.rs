@@ -3,6 +3,7 @@
 use super::{Bank, FRONTS, Front, at_core, link, rail, rupees, start_core, transfer};
 use crate::client::Api;
 use crate::command_line::{command, fails, json as run};
+use crate::covers::provision;
 use crate::desk::{deed, member};
 use crate::events::text;
 use crate::external::seeded::site::{Loss, Site};
@@ -223,6 +224,22 @@ fn export_loaded_into_hledger_equals_trial_balance() {
     at_core(Front::Fineract, "", |bank| {
         assert_hledger_equals_trial_balance(&bank.staff, &play_two_days(bank).join("_"));
     });
+}
+
+#[test]
+fn provision_takes_the_code_of_losses_unless_it_has_its_own() {
+    for (own, code) in [("", "5100"), ("guarantee_provision = '5200'", "5200")] {
+        let settings = format!("{}loss_expense = '5100'\n{own}\n", posting(""));
+        at_core(Front::Fineract, &settings, |bank| {
+            open_ledger(&bank.core);
+            bank.core.add_ledger_account(code);
+            provision(&bank.staff, 300);
+            let day = close_today(bank);
+            post(&bank.staff);
+            assert_eq!(lines(&entries(&bank.staff, &day)[0]), json!({ code: 300, OTHER: -300 }));
+            assert_eq!(statuses(&bank.staff), ["posted"]);
+        });
+    }
 }
 
 #[test]

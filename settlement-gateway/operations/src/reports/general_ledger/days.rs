@@ -327,3 +327,25 @@ pub(super) async fn compute(
     });
     read.await?
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::{from_value, json};
+
+    #[test]
+    fn funding_that_an_earlier_release_posted_as_a_loss_moves_once() {
+        // Of 30,000 the pool has paid 500, and a theft has cost 70 more.
+        let posted = json!({
+            "INR": { "customer": -570, "guarantee_pool": -29_500, "loss_expense": 30_070 },
+            "NGN": { "customer": -9, "loss_expense": 9 },
+        });
+        let mut balances: Debits = from_value(posted).unwrap();
+        let due = provision_due(&balances).unwrap();
+        let moved = json!({ "INR": { "guarantee_provision": 29_500, "loss_expense": -29_500 } });
+        assert_eq!(json!(due), moved);
+        add_all(&mut balances, &due, 1).unwrap();
+        assert_eq!(balances["INR"][chart::LOSSES], 570);
+        assert_eq!(provision_due(&balances).unwrap(), Debits::new());
+    }
+}
