@@ -24,6 +24,7 @@ mod oracle;
 mod packages;
 mod page;
 mod phones;
+mod pilot;
 mod postgres;
 mod power_cut;
 mod receiver;

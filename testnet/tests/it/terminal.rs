@@ -48,6 +48,13 @@ impl<'a> Terminal<'a> {
     }
 }
 
+/// Returns a guide's command blocks under the heading that ends with `heading`.
+pub(crate) fn blocks<'a>(guide: &'a str, heading: &str) -> Vec<&'a str> {
+    let Some((_, section)) = guide.split_once(&format!("# {heading}\n")) else { return Vec::new() };
+    let blocks = section.split("\n#").next().unwrap().split("```sh\n").skip(1);
+    blocks.map(|it| it.split("\n```").next().unwrap()).collect()
+}
+
 /// Returns one field of every row.
 pub(crate) fn column(rows: &Value, field: &str) -> Vec<Value> {
     rows.as_array().unwrap().iter().map(|row| row[field].clone()).collect()

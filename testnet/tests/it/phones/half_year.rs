@@ -3,7 +3,7 @@
 
 use super::{paste, request_payment, wait_until_cached};
 use crate::compatibility::network::text;
-use crate::terminal::{Terminal, column};
+use crate::terminal::{Terminal, blocks, column};
 use hundi_kit::wait::until;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::test_bank::PHONE;
@@ -18,13 +18,6 @@ const WEEKS: u64 = 26;
 const MISSED_WEEK: u64 = 9;
 const DAY_S: u64 = 86_400;
 
-/// Returns the guide's command blocks under the heading that ends with `heading`.
-fn blocks(heading: &str) -> Vec<&'static str> {
-    let Some((_, section)) = GUIDE.split_once(&format!("# {heading}\n")) else { return Vec::new() };
-    let blocks = section.split("\n#").next().unwrap().split("```sh\n").skip(1);
-    blocks.map(|it| it.split("\n```").next().unwrap()).collect()
-}
-
 struct Village<'a> {
     terminal: Terminal<'a>,
     /// The address of Priya's wallet, and her browser's flags.
@@ -38,7 +31,7 @@ impl Village<'_> {
     }
 
     fn balances(&self) -> BTreeMap<String, u64> {
-        balances(&self.run(blocks("Check the balances")[0]))
+        balances(&self.run(blocks(GUIDE, "Check the balances")[0]))
     }
 
     fn join(&self, confirm: &str) {
@@ -74,8 +67,8 @@ impl Village<'_> {
     }
 
     fn play_week(&self, week: u64) {
-        blocks(&format!("Week {week}")).into_iter().for_each(|block| _ = self.run(block));
-        let [trade, trip] = blocks("Every week").try_into().unwrap();
+        blocks(GUIDE, &format!("Week {week}")).into_iter().for_each(|block| _ = self.run(block));
+        let [trade, trip] = blocks(GUIDE, "Every week").try_into().unwrap();
         let request = self.run(trade);
         self.as_priya(7 * (week - 1), |priya| pay(priya, &request, "Pay ₹30"));
         assert_eq!(self.run(&format!("{RAVI} cover"))["active"], true);
@@ -132,7 +125,7 @@ impl Village<'_> {
             *balance = balance.strict_add_signed(rupees * 100);
         }
         assert_eq!(self.balances(), expected);
-        self.run(blocks("Every week")[0]);
+        self.run(blocks(GUIDE, "Every week")[0]);
     }
 }
 
@@ -145,7 +138,7 @@ fn village_trades_for_26_weeks_by_courier() {
         let original = format!("{}/../{folder}", env!("CARGO_MANIFEST_DIR"));
         std::os::unix::fs::symlink(original, dir.join(folder)).unwrap();
     }
-    let [up, invite, confirm, cut_off] = blocks("Start the village").try_into().unwrap();
+    let [up, invite, confirm, cut_off] = blocks(GUIDE, "Start the village").try_into().unwrap();
     let _network = terminal.up(up);
     let invitation = terminal.run(invite);
     let profile = format!("--user-data-dir={}", dir.join("wallet").display());
