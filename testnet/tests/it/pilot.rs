@@ -100,7 +100,7 @@ impl Pilot<'_> {
         // Nothing listens at this proxy, so a phone in the village cannot reach the bank.
         let proxy = format!("--test-proxy={}", own_address());
         let in_village = |phone: &Node| self.start(phone, &[peers.as_str(), proxy.as_str()]);
-        let [_asha, _ravi, mut courier] = self.phones.each_ref().map(in_village);
+        let [buyer, shop, mut courier] = self.phones.each_ref().map(in_village);
         for (payer, payee, rupees) in [(asha, ravi, "300"), (ravi, meena, "100")] {
             let request = payee.run(&["request", rupees]).unwrap();
             let paid = payer.run(&["pay", text(&request["uri"]), "--offline", "--wait=600"]);
@@ -135,6 +135,9 @@ impl Pilot<'_> {
                 && ask(asha, "balance")["left_minor"].as_u64() >= Some(40_000)
         });
         assert_eq!(self.most_urgent()[1], "ok");
+        for mut daemon in [buyer, shop, courier, hub] {
+            daemon.stop().unwrap();
+        }
     }
 }
 
@@ -196,7 +199,7 @@ fn pilot_runs_from_setup_to_the_monthly_report() {
     // Asha's fourth payment exceeds her first limit. The fifth is in the next month, when the
     // limits and the cover from the branch have expired.
     for _ in 0..5 {
-        pilot.advance(7 * DAY_S);
+        pilot.advance(7 * DAY_S + 60);
         pilot.play_market_day();
     }
 
