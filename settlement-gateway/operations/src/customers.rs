@@ -10,6 +10,7 @@ pub mod guardians;
 pub mod import;
 pub mod invitations;
 pub mod kyc_onboarding;
+mod member_numbers;
 pub mod merge;
 pub mod phone_verification;
 pub mod profile;

@@ -45,6 +45,7 @@ pub mod mandate_log;
 pub mod mandate_spending;
 pub mod mandates;
 pub mod member_imports;
+pub mod member_numbers;
 pub(crate) mod migrations;
 pub mod notes;
 pub mod offline_consents;

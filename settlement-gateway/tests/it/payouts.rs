@@ -231,6 +231,55 @@ fn expired_draft_pays_nothing() {
     });
 }
 
+fn lose_and_rebuild(dir: &Path, backup: &str) {
+    ["journal", "store"].iter().for_each(|it| fs::remove_dir_all(dir.join(it)).unwrap());
+    for end in ["", "-wal", "-shm"] {
+        drop(fs::remove_file(dir.join(format!("register.sqlite{end}"))));
+    }
+    json(dir, &["rebuild", "--from-backup", backup]);
+    json(dir, &["rebuild"]);
+}
+
+#[test]
+fn members_imported_since_the_backup_are_paid_once() {
+    let parent = tempfile::tempdir().unwrap();
+    let [dir, operations, backup] =
+        ["bank", "operations", "backup"].map(|it| parent.path().join(it));
+    let (dir, backup) = (&dir, backup.to_str().unwrap());
+    init(dir);
+    hundi_kit::files::configure(dir, &format!("operations_file = {operations:?}")).unwrap();
+    let (process, bank) = (spawn(dir), connect(dir));
+    let from = &employer(&bank, 2_000);
+    json(dir, &["backup", backup]);
+
+    // Ravi's number changes, Lata gets that of an erased member, and Mina is not paid yet.
+    let first = accounts(dir, "member,name\n1,Asha\n2,Ravi\n3,Usha\n4,Mina\n");
+    let path = |at: usize, action: &str| format!("/v1/accounts/{}/{action}", first[at]);
+    bank.ok(&path(1, "details"), &json!({ "member_number": "20" }));
+    bank.ok(&path(2, "close"), &json!({}));
+    bank.ok(&path(2, "erase"), &json!({}));
+    let members = "member,name,relative\n1,Asha,Ramesh\n20,Ravi,Gopal\n3,Lata,Hari\n4,Mina,Dev\n";
+    let all = accounts(dir, members);
+    let wages = "member,name,amount\n1,Asha,100\n20,Ravi,200\n3,Lata,300\n";
+    pay(dir, from, wages, &["--total", "600"], [0, 3, 0, 0]);
+    process.terminate().unwrap();
+
+    lose_and_rebuild(dir, backup);
+    let (_process, bank) = (spawn(dir), connect(dir));
+    json(dir, &["account", "rename", &all[0], "Asha"]);
+    let taken = json!({ "member_number": "20" });
+    assert_eq!(bank.post(&format!("/v1/accounts/{from}/details"), &taken).0, 409);
+    assert_eq!(accounts(dir, members), all);
+    assert_eq!(bank.read(&format!("/v1/accounts/{}", all[1]))["name"], "Ravi");
+    assert_eq!(bank.read(&path(1, "details"))["relative"], "Gopal");
+    assert!(!all.contains(&accounts(dir, "member,name\n2,Kiran\n")[0]));
+
+    pay(dir, from, &format!("{wages}4,Mina,400\n"), &["--total", "1000"], [0, 1, 3, 0]);
+    audited(&bank);
+    let balances = Vec::from_iter(all.iter().map(|it| balance(&bank, it) / 100));
+    assert_eq!((balances, balance(&bank, from)), (vec![100, 200, 300, 400], 100_000));
+}
+
 #[test]
 fn kill_and_rebuild_pay_nobody_twice() {
     const COUNT: u64 = 1_200;
@@ -256,12 +305,7 @@ fn kill_and_rebuild_pay_nobody_twice() {
     process.terminate().unwrap();
 
     // The backup knows nothing of the payout.
-    ["journal", "store"].iter().for_each(|it| fs::remove_dir_all(dir.join(it)).unwrap());
-    for end in ["", "-wal", "-shm"] {
-        drop(fs::remove_file(dir.join(format!("register.sqlite{end}"))));
-    }
-    json(dir, &["rebuild", "--from-backup", backup]);
-    json(dir, &["rebuild"]);
+    lose_and_rebuild(dir, backup);
     let (_process, bank) = (spawn(dir), connect(dir));
     pay(dir, from, csv, &["--total", total], [0, 0, COUNT, 0]);
     assert_eq!(balance(&bank, from), 200 * COUNT);

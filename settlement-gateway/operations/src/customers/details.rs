@@ -1,6 +1,7 @@
 //! Customer details: validating and updating personal data, and pausing a customer's outgoing
 //! payments.
 
+use super::member_numbers::Hasher;
 use futures::FutureExt;
 use hundi_gateway_payments::accounts::manage::find;
 use hundi_gateway_service::access::MANAGE_FUNDS;
@@ -199,8 +200,19 @@ pub(crate) async fn set(
     typed: SetDetails,
 ) -> Result<(), Problem> {
     let new = normalise_details(app, typed)?;
+    let mut renumbering = None;
+    if let Some(number) = new.member_number.clone() {
+        let hasher = Hasher::load(app).await?;
+        if !number.is_empty() {
+            hasher.check_free(app, account, &number).await?;
+        }
+        renumbering = Some((hasher, number));
+    }
     app.with_db(move |db| store_details(db, &account, &new)).await??;
     app.state.invalidate_caches();
+    if let Some((hasher, number)) = renumbering {
+        hasher.record_change(app, account, number).await?;
+    }
     Ok(())
 }
 

@@ -8,6 +8,7 @@ mod plan;
 mod profile;
 
 use super::invitations::{default_currency, link_base, new_link};
+use super::member_numbers::Hasher;
 use crate::dto::members::{
     MemberBatch, MemberBatchOutcome, MemberInvitation, MemberOutcome, MemberRow, MemberStatus,
     PrintedInvitations,
@@ -15,12 +16,15 @@ use crate::dto::members::{
 use data_encoding::HEXLOWER;
 use futures::{StreamExt, TryStreamExt, stream};
 use hundi_gateway_external::external::savings::links;
+use hundi_gateway_payments::offline::cards;
 use hundi_gateway_payments::offline::villages::residents;
 use hundi_gateway_service::command::{Call, Command, change};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::rbac::Principal;
+use hundi_gateway_service::safety::recovery_records::{Fact, record_all};
 use hundi_gateway_service::{Service, audit_log, random};
 use hundi_gateway_storage::db::member_imports::{KEYS, STAGES, Stage, Writes};
+use hundi_gateway_storage::db::member_numbers::{self, RecordedNumber};
 use hundi_gateway_storage::db::{
     Invitation, InvitationId, customer_details, if_migrated, invitations, notes, recoveries,
 };
@@ -46,10 +50,29 @@ const BODY_BYTES_MAX: usize = 8 << 20;
 /// Few enough to leave the core and the rail's calls to customers.
 const CONCURRENT_ROWS: usize = 8;
 
-/// Lets one batch run at a time on this gateway. Holds whether all accounts are known to have
-/// names, which only a rebuild changes.
+/// Lets one batch run at a time on this gateway. Holds what is known of all accounts, which only a
+/// rebuild changes.
 #[derive(Debug, Default)]
-struct Importing(Mutex<bool>);
+struct Importing(Mutex<Required>);
+
+/// What every open account must have, so that a row cannot miss its member's.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Required {
+    #[default]
+    Nothing,
+    NameOrNumber,
+    Name,
+}
+
+impl Required {
+    fn needed_for(row: &MemberRow) -> Self {
+        match (&row.account, &row.member) {
+            (Some(_), _) => Self::Nothing,
+            (None, Some(_)) => Self::NameOrNumber,
+            (None, None) => Self::Name,
+        }
+    }
+}
 
 pub fn commands() -> Vec<Command> {
     // A change request would copy the invitations' links into the audit log.
@@ -96,10 +119,11 @@ async fn import(
     }
     // On a task of its own, so that a rerun waits for the batch of a command that was killed.
     let task = tokio::spawn(async move {
-        let mut are_named = app.domain::<Importing>().0.lock().await;
-        if !*are_named && batch.rows.iter().any(|it| it.account.is_none()) {
-            require_names(&app).await?;
-            *are_named = true;
+        let mut checked = app.domain::<Importing>().0.lock().await;
+        let needed = batch.rows.iter().map(Required::needed_for).max().unwrap_or_default();
+        if *checked < needed {
+            require_names(&app, needed).await?;
+            *checked = needed;
         }
         app.run_batch(run(&app, &batch)).await
     });
@@ -107,20 +131,28 @@ async fn import(
 }
 
 /// An account that a rebuild left without a name may be any row's, who would get a second one.
-async fn require_names(app: &Service) -> Result<(), Problem> {
-    let nameless = app.with_db(|db| {
+async fn require_names(app: &Service, needed: Required) -> Result<(), Problem> {
+    let hasher = Hasher::load(app).await?;
+    let nameless = app.with_db(move |db| {
         if if_migrated(recoveries::all(db))?.is_empty() {
             return Ok(0);
         }
         let (accounts, closed) = (db.accounts()?, notes::all_closed(db)?);
         let open = accounts.iter().filter(|(id, _)| !is_house(id) && !closed.contains_key(id));
-        Ok(open.filter(|(id, row)| is_placeholder(id, &row.name)).count())
+        let mut count = 0_usize;
+        for (id, _) in open.filter(|(id, row)| is_placeholder(id, &row.name)) {
+            let is_numbered = needed == Required::NameOrNumber
+                && member_numbers::digest_of(db, id)?.is_some_and(|it| hasher.has_key_of(&it));
+            count += usize::from(!is_numbered);
+        }
+        Ok(count)
     });
     match nameless.await? {
         0 => Ok(()),
         count => Err(Problem::conflict(format!(
             "a rebuild has left accounts without names ({count}), so these members may have accounts \
-             already. Run `account rename` on each, and put its number into the column \"account\""
+             already. Import rows with member numbers in a file of their own. Run `account rename` on \
+             each account that has no member number, and put it into the column \"account\""
         ))),
     }
 }
@@ -130,7 +162,7 @@ async fn run(app: &Service, batch: &MemberBatch) -> Result<MemberBatchOutcome, P
         Err(problem) if problem.is_retryable() => return Err(problem),
         found => found.ok(),
     };
-    let context = Context { app, batch, currency };
+    let context = Context { app, batch, currency, hasher: Hasher::load(app).await? };
     let each = Vec::from_iter(batch.rows.iter().map(|row| plan_or_reject(&context, row)));
     let planned: Vec<Result<Plan, String>> =
         stream::iter(each).buffered(CONCURRENT_ROWS).try_collect().await?;
@@ -189,6 +221,8 @@ async fn plan_or_reject(
 async fn apply(app: &Service, plans: &[Plan], days: u16) -> Result<Vec<MemberInvitation>, Problem> {
     let now = app.clock.now();
     name_new_members(app, plans, now).await?;
+    record_numbers(app, plans).await?;
+    restore_names(app, plans).await?;
 
     let new = plans.iter().filter(|it| it.status == MemberStatus::New);
     let inputs = Vec::from_iter(new.map(|it| Input::OpenCustomer { customer: it.account }));
@@ -251,6 +285,36 @@ async fn name_new_members(app: &Service, plans: &[Plan], now: u64) -> Result<(),
     Err(Problem::conflict("another gateway is importing the same members: wait until it ends"))
 }
 
+/// Journals member numbers. New accounts share records, because a file may have 100,000.
+async fn record_numbers(app: &Service, plans: &[Plan]) -> Result<(), Problem> {
+    let (mut new, mut facts) = (Vec::new(), Vec::new());
+    for plan in plans.iter().filter(|it| it.digest.is_some()) {
+        let number = RecordedNumber { account: plan.account.0, digest: plan.digest };
+        if plan.status == MemberStatus::New {
+            new.push(number);
+        } else {
+            facts.push(Fact::MemberNumber(number));
+        }
+    }
+    facts.extend(Fact::for_imported_members(&new));
+    record_all(app, facts).await
+}
+
+/// Names the accounts that a rebuild left with only a member number.
+async fn restore_names(app: &Service, plans: &[Plan]) -> Result<(), Problem> {
+    let nameless = Vec::from_iter(plans.iter().filter(|it| it.restores_name));
+    if nameless.is_empty() {
+        return Ok(());
+    }
+    let rows = Vec::from_iter(nameless.iter().map(|it| (it.account, it.row.clone())));
+    app.with_db(move |db| db.name(&rows)).await?;
+    app.state.invalidate_caches();
+    for plan in nameless {
+        cards::announce_change(app, plan.account).await;
+    }
+    Ok(())
+}
+
 /// Fills in the details that existing members lack. Returns the number of those members.
 async fn complete_details(app: &Service, plans: &[Plan]) -> Result<usize, Problem> {
     let lacking = plans.iter().filter(|it| !it.is_unnamed && it.changes.has_details());
@@ -276,7 +340,7 @@ fn finish(
         writes.identify(plan.account, &plan.new_keys).map_err(Problem::internal)?;
     }
     let Some(terms) = &plan.invite else {
-        if plan.status == MemberStatus::New {
+        if plan.status == MemberStatus::New || plan.restores_stage {
             writes.stage(plan.account, Stage::Open).map_err(Problem::internal)?;
         }
         return Ok(None);

@@ -13,6 +13,7 @@ use hundi_gateway_service::command::{Call, Command, act, change};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::safety::erasure::erase_accounts;
 use hundi_gateway_service::safety::recovery_records::{self, Access, Fact};
+use hundi_gateway_storage::db::member_numbers::RecordedNumber;
 use hundi_gateway_storage::db::{customer_details, guardians, holders, notes};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::account_number::AccountNumber;
@@ -128,8 +129,8 @@ async fn erase(Call { app, at: account, .. }: Call) -> Result<Done, Problem> {
     end_all(&app, all.clone()).await?;
     let accounts = all.clone();
     let erased = app.with_db_at(move |db, now| {
-        // Guardianships, pauses and shop verifications are also recorded in the journal. Clear them
-        // there too, or replaying it into the database would bring the erased rows back.
+        // Guardianships, pauses, shop verifications and member numbers are also recorded in the
+        // journal. Clear them there too, or replaying it would bring the erased rows back.
         let mut erased = Vec::new();
         for &account in &accounts {
             if let Some(holder) = holders::holder_of(db, &account)? {
@@ -138,6 +139,7 @@ async fn erase(Call { app, at: account, .. }: Call) -> Result<Done, Problem> {
             erased.extend([
                 Fact::Pause { account, pause: None },
                 Fact::Shop { account, checked: None },
+                Fact::MemberNumber(RecordedNumber { account: account.0, digest: None }),
             ]);
         }
         erased.extend(accounts.into_iter().map(|account| Fact::Erased { account }));

@@ -132,7 +132,7 @@ pub(super) fn checklist(bank: &Bank, settings: &Settings, lost: Lost) -> Vec<Tas
     let names = (lost.names > 0).then(|| {
         format!(
             "Rename the accounts that show a number because their name was lost ({}). `rebuild` \
-             lists them as UNNAMED",
+             lists them as UNNAMED. Importing members again names those with a member number",
             lost.names
         )
     });

@@ -18,6 +18,7 @@ use hundi_gateway_storage::db::core_links::CoreLink;
 use hundi_gateway_storage::db::delegate_keys::DelegateKey;
 use hundi_gateway_storage::db::limit_decisions::LimitDecision;
 use hundi_gateway_storage::db::mandate_log;
+use hundi_gateway_storage::db::member_numbers::RecordedNumber;
 use hundi_gateway_storage::db::orders::offline::Terminal;
 use hundi_gateway_storage::db::payments::RefundKey;
 use hundi_gateway_storage::db::projection::{OUTBOX, VERSIONS, set_version_stmts};
@@ -49,6 +50,8 @@ const REVOKED_MAX: usize = 24;
 /// The maximum number of offline tokens per recovery record. Each takes up to 106 of the record's
 /// 1,024 bytes.
 const TOKENS_MAX: usize = 9;
+/// The maximum number of member numbers per record. Each takes 33 of the record's 1,024 bytes.
+const MEMBERS_MAX: usize = 30;
 
 /// A recovery record: a database change that is also stored in the journal, to survive a restore. A
 /// variant's index is stored as its `kind`, so only append variants, here and in every nested enum.
@@ -258,6 +261,12 @@ pub enum Fact {
     SaleRefund(SaleRefund),
     /// An account has become a village agent, or has ceased to be one.
     Agent(AgentPeriod),
+    /// An import has opened accounts with these member numbers.
+    MembersImported {
+        numbers: Vec<RecordedNumber>,
+    },
+    /// An existing account's member number was set, removed or erased.
+    MemberNumber(RecordedNumber),
 }
 
 /// The assignment of an account to a customer login.
@@ -290,6 +299,15 @@ impl Fact {
             .collect()
     }
 
+    /// Builds the recovery records for new accounts' member numbers, split so that each record fits
+    /// in 1,024 bytes.
+    pub fn for_imported_members(numbers: &[RecordedNumber]) -> Vec<Self> {
+        numbers
+            .chunks(MEMBERS_MAX)
+            .map(|it| Self::MembersImported { numbers: it.to_vec() })
+            .collect()
+    }
+
     /// Returns a key for the setting that this record overwrites, such as one account's pause, if
     /// any. Among records with the same key, the one created last wins.
     pub fn subject(&self) -> Option<Vec<u8>> {
@@ -316,6 +334,7 @@ impl Fact {
             Self::Model(_) => ("model", Vec::new()),
             Self::Village { account, .. } => ("village", account.0.to_vec()),
             Self::Agent(period) => ("agent", period.key()),
+            Self::MemberNumber(it) => ("member number", it.account.to_vec()),
             Self::Review(it) => ("review", it.decision.map(|_| it.id.clone().into_bytes())?),
             Self::Closed { .. }
             | Self::Complaint(_)
@@ -351,6 +370,7 @@ impl Fact {
             | Self::Claimed { .. }
             | Self::Replacement(_)
             | Self::SaleRefund(_)
+            | Self::MembersImported { .. }
             | Self::RefundKey(_) => return None,
         };
         Some([name.as_bytes(), b":", &id].concat())
@@ -386,6 +406,7 @@ impl Fact {
             | Self::Review(_)
             | Self::Replacement(_)
             | Self::Agent(_)
+            | Self::MemberNumber(_)
             | Self::Toggled { .. } => true,
             Self::Till(_)
             | Self::TillExplained { .. }
@@ -417,6 +438,7 @@ impl Fact {
             | Self::Village { .. }
             | Self::Complaint(_)
             | Self::SaleRefund(_)
+            | Self::MembersImported { .. }
             | Self::External(_) => false,
         }
     }

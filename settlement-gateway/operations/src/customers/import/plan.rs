@@ -4,6 +4,7 @@
 use super::names::is_same_name;
 use super::profile::Changes;
 use crate::customers::details::MEMBER_CHARS_MAX;
+use crate::customers::member_numbers::Hasher;
 use crate::dto::members::{MemberBatch, MemberRow, MemberStatus, MemberValues, Reinvite};
 use hundi_gateway_external::external::savings::links;
 use hundi_gateway_payments::accounts::manage;
@@ -12,10 +13,11 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::{Service, random, validate};
 use hundi_gateway_storage::db::holders::Phone;
 use hundi_gateway_storage::db::member_imports::{KEYS, STAGES, Stage, member_key};
-use hundi_gateway_storage::db::{InvitationId, invitations, risk};
+use hundi_gateway_storage::db::{InvitationId, invitations, notes, risk};
 use hundi_gateway_storage::journal::AccountRow;
 use hundi_gateway_types::base::account_number::AccountNumber;
 use hundi_gateway_types::base::bounds::ACCOUNT_NAME_CHARS_MAX;
+use hundi_gateway_types::base::display_name::is_placeholder;
 use hundi_gateway_types::base::house::is_house;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::EscrowId;
@@ -33,6 +35,7 @@ pub(super) struct Context<'a> {
     pub(super) batch: &'a MemberBatch,
     /// The bank's only currency.
     pub(super) currency: Option<Currency>,
+    pub(super) hasher: Hasher,
 }
 
 pub(super) struct Plan {
@@ -41,6 +44,12 @@ pub(super) struct Plan {
     pub(super) row: AccountRow,
     /// Whether nothing is stored about the account yet.
     pub(super) is_unnamed: bool,
+    /// Whether `row` replaces the placeholder that a rebuild left.
+    pub(super) restores_name: bool,
+    /// Whether a rebuild has lost the account's stage.
+    pub(super) restores_stage: bool,
+    /// The digest of a member number that the journal may lack.
+    pub(super) digest: Option<[u8; 16]>,
     pub(super) read: MemberValues,
     pub(super) changes: Changes,
     /// The member's deduplication keys.
@@ -120,6 +129,11 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
         Some(text) => Some(manage::find_open(app, text).await?.0),
         None => None,
     };
+    let recovered = match &member_number {
+        Some(number) if by_member.is_none() => context.hasher.find(app, number).await?,
+        _ => None,
+    };
+    let by_member = by_member.or(recovered);
     let known = named.or(owner).or(by_savings).or(by_member).or(by_phone);
     if let Some(other) = by_member.filter(|it| Some(*it) != known) {
         return Err(Problem::conflict(format!(
@@ -128,13 +142,26 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
         )));
     }
 
+    // A rebuild leaves out an account that was never used. It is opened again under the same ID.
+    let known = match recovered {
+        Some(account) if !is_stored(app, account).await? => None,
+        _ => known,
+    };
+
+    let mut restores_name = false;
     let (account, row, stage) = match known {
         Some(account) => {
             let is_proved = owner.or(by_savings) == known;
-            let row = existing(app, account, (!is_proved).then_some(&*name)).await?;
-            // The row's name can match two relatives who differ in a middle name.
-            if let Some(savings) = savings.as_ref().filter(|_| !is_proved) {
-                existing(app, account, Some(&savings.name)).await?;
+            let mut row = existing(app, account, None).await?;
+            restores_name = by_member == known && is_placeholder(&account, &row.name);
+            if restores_name {
+                row.name.clone_from(&name);
+            } else if !is_proved {
+                existing(app, account, Some(&name)).await?;
+                // The row's name can match two relatives who differ in a middle name.
+                if let Some(savings) = &savings {
+                    existing(app, account, Some(&savings.name)).await?;
+                }
             }
             (account, row, app.with_db(move |db| STAGES.get(db, &account.0)).await?)
         }
@@ -143,9 +170,12 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
             let currency = currency.or(of_core).or(context.currency).ok_or_else(|| {
                 Problem::input("the bank has several currencies: add a currency column")
             })?;
-            (unused_id(app)?, AccountRow { name: name.clone(), currency }, Some(Stage::Named))
+            let account = recovered.map_or_else(|| unused_id(app), Ok)?;
+            (account, AccountRow { name: name.clone(), currency }, Some(Stage::Named))
         }
     };
+    let restores_stage = recovered.is_some() && stage.is_none();
+    let stage = if restores_stage { Some(Stage::Open) } else { stage };
     if currency.is_some_and(|it| it != row.currency) {
         let detail = format!("the member's account is in {}: correct the currency", row.currency);
         return Err(Problem::conflict(detail));
@@ -167,6 +197,9 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
     }
     // A number that the member's record does not show must not lead to her either.
     let member_key = member_key.filter(|it| it.account.is_some() || !changes.has_other_number);
+    let is_unrecorded =
+        recovered.is_none() && member_key.as_ref().is_some_and(|it| is_new || it.account.is_none());
+    let digest = if is_unrecorded { context.hasher.digest(&read.member) } else { None };
     let link = savings.filter(|_| owner != Some(account));
     if let Some(savings) = &link {
         links::check(app, (account, row.currency), savings).await?;
@@ -177,7 +210,7 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
     let invite = match stage.filter(|_| named.is_none() && context.batch.valid_days.is_some()) {
         Some(stage) => {
             let terms = Terms { limit, shows_name: typed.show_name, replaces: None };
-            due_invitation(context, typed, known, stage, terms).await?
+            due_invitation(context, typed, known.or(recovered), stage, terms).await?
         }
         None => None,
     };
@@ -192,6 +225,9 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
         account,
         row,
         is_unnamed: known.is_none(),
+        restores_name,
+        restores_stage,
+        digest,
         read,
         changes,
         new_keys: new_keys.collect(),
@@ -271,6 +307,14 @@ fn unused_id(app: &Service) -> Result<CustomerId, Problem> {
             return Ok(id);
         }
     }
+}
+
+/// Returns whether the database has an account's name or closure.
+async fn is_stored(app: &Service, account: CustomerId) -> Result<bool, Problem> {
+    app.with_db(move |db| {
+        Ok(db.account(&account)?.is_some() || notes::closed(db, &account)?.is_some())
+    })
+    .await
 }
 
 /// Reads a known member's account, which must be open, and held in `name` if that is given.

@@ -79,6 +79,8 @@ impl Fact {
             | Self::Model(_)
             | Self::Village { .. }
             | Self::Agent(_)
+            | Self::MembersImported { .. }
+            | Self::MemberNumber(_)
             | Self::Toggled { .. } => false,
         }
     }
@@ -145,6 +147,10 @@ impl Fact {
             Self::Model(ref model) => model.store_stmts()?,
             Self::Village { account, ref terms } => terms.store_stmts(db, &account)?,
             Self::Agent(period) => period.store_stmts()?,
+            Self::MembersImported { ref numbers } => {
+                numbers.iter().map(|it| it.insert_stmt()).collect::<Result<_, _>>()?
+            }
+            Self::MemberNumber(ref number) => number.replace_stmts()?,
             Self::Complaint(ref outline) => outline.restore_stmts(db)?,
             Self::Review(ref outline) => outline.store_stmts(db)?,
             Self::CoreLink(ref link) => link.store_stmts()?,
