@@ -77,7 +77,12 @@ fn parse_id(text: &str) -> Result<CustomerId, Problem> {
             format!("{} is not a valid account number: check all twelve digits", quoted(text));
         return Err(Problem::input(detail).with_code(ErrorCode::BadAccountNumber));
     }
-    parse(text, "account")
+    parse(text, "account").map_err(|_| {
+        Problem::input(format!(
+            "{} is not a valid account: give its ID or 12-digit number",
+            quoted(text)
+        ))
+    })
 }
 
 fn sole(number: AccountNumber, found: &[CustomerId]) -> Result<CustomerId, Problem> {
