@@ -291,7 +291,15 @@ impl Bank {
             let half = self.half(author, budget, now);
             let granted: u64 = author.in_force(now).map(|it| it.grant.limit.minor()).sum();
             let next = self.next_half(author, budget, now).minor();
-            let is_more = next.min((2 * half).saturating_sub(granted)) >= half.div_ceil(2).max(1);
+            // A device whose owner had ended its limit renews again only once it has a later grant.
+            let is_resumed = tip.is_some_and(|tip| {
+                let is_later = |it: &GrantState| it.grant.first_sequence > tip.sequence();
+                tip.kind == Kind::CLOSE
+                    && tip.sequence() < standing.since
+                    && !author.in_force(now).any(is_later)
+            });
+            let least = if is_resumed { 1 } else { half.div_ceil(2).max(1) };
+            let is_more = next.min((2 * half).saturating_sub(granted)) >= least;
             let pays = |tip: &Claim| author.in_force(now).any(|it| it.grant.serial <= tip.serial);
             let is_here = is_here || tip.is_some_and(pays);
             return match standing.asks {

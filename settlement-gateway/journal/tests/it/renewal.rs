@@ -51,6 +51,22 @@ pub fn ask(log: &mut Log, wallet: &Wallet, serial: u16, limit: u64) -> Made {
     log.write(wallet, Kind::GRANT_REQUEST, 0, Some(&Plaintext::GrantRequest(body)), None, None)
 }
 
+/// The owner ends her limit before two small halves reach her phone, and staff then set it again.
+#[test]
+fn limit_that_is_set_again_is_topped_up_by_any_amount() {
+    let mut world = World::new();
+    let (payer, mut log) = phone(&mut world, 1, 900, 1_000);
+    world.tick_at(world.now + 30 * 86_400);
+    renew(&mut world, &payer, 1_000, true);
+    log.serial = Serial(2);
+    world.submit_one(&log.write(&payer, Kind::CLOSE, 0, None, None, None).item);
+    world.fund(customer(1), 5_000);
+    assert_eq!(live(&world, &payer), [(3, 400), (4, 400)]);
+    let standing = RenewalSettings { since: 1, ..standing(1_000) };
+    world.handle(Input::Renew { author: payer.key(), standing, is_here: true }).unwrap();
+    assert_eq!(live(&world, &payer), [(3, 400), (4, 400), (5, 200)]);
+}
+
 #[test]
 fn offline_limit_renews_as_two_rolling_half_size_grants() {
     let mut world = World::new();
