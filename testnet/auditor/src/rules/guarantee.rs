@@ -173,7 +173,12 @@ fn skipped_payments(known: &DecodedFacts<'_>, bank: &Bank<'_>, author: Author) -
         let (Some(payee), Some(grant)) = (decision.payee(), decision.grant) else { return false };
         let amount = i128::from(decision.payable_max());
         let told = || bank.intake.receipts.of(&decision.entry.id, payee);
+        // A restore can lose an accomplice's enrolment without a trace.
+        let is_unknown = payee.bank == bank.facts.number
+            && bank.facts.customer(payee).is_none()
+            && !known.facts.honest.contains(&payee);
         let excluded = told().any(|told| told.verdict != 0 || told.knew_freeze)
+            || is_unknown
             || is_denied(bank, decision)
             || are_related(bank.facts, author, payee)
             || accepted_both(known, bank, decision, payee, None);
