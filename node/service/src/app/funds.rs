@@ -73,6 +73,31 @@ pub(super) async fn recall(host: &Host, minor: u64) -> Result<Vec<String>, Walle
     Ok(recalled.map(|it| it.entries).unwrap_or_default())
 }
 
+/// Refuses a refund that exceeds what a dispute has left of a sale, if the bank answers. It would be
+/// rejected, and its money would stay reserved. `left` is what the device itself has not refunded.
+pub(super) async fn check_unrefunded(
+    host: &Host,
+    sale: &str,
+    minor: u64,
+    left: u64,
+) -> Result<(), WalletError> {
+    if !host.is_online {
+        return Ok(());
+    }
+    let query = json!({ "about": format!("sale={sale}") });
+    let account = host.bank("/v1/account", query, Some(BALANCE_TIMEOUT_MS)).await.ok();
+    let refunded = account.and_then(|it| it["refunded_minor"].as_u64()).unwrap_or(0);
+    let most = left.saturating_sub(refunded);
+    let currency = host.read(|it| Ok(it.engine.currency(it.shelf))).await?;
+    let Some(currency) = currency.filter(|_| minor > most) else { return Ok(()) };
+    let detail = format!(
+        "your bank has refunded {} of this sale from your account, and {} is left to refund",
+        show(refunded, currency),
+        show(most, currency)
+    );
+    Err(Refusal::conflict(detail).because((most == 0).then_some("refunded")).into())
+}
+
 /// Refuses a refund that exceeds the owner's money, if the bank answers, and otherwise recalls what
 /// the account lacks for it. The bank pays a refund from the account if the limit cannot, and
 /// credits the `pending` part of the sale first.

@@ -429,6 +429,7 @@ pub(super) async fn refund(host: Host, body: NewRefund) -> Result<PaymentResult,
         let own = host.read(|it| Ok(it.engine.own_author())).await?;
         let payer = paid.counterparty.as_deref().and_then(|it| it.parse::<AuthorId>().ok());
         if minor <= left && payer.map(|it| it.bank) == own.map(|it| it.bank) {
+            funds::check_unrefunded(&host, &paid.id, minor, left).await?;
             let pending = original.row.whole.map_or(0, |it| it.pending_minor);
             funds::fund_refund(&host, minor, pending.saturating_sub(paid.returned_minor)).await?;
         }

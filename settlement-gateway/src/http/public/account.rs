@@ -181,6 +181,9 @@ pub(super) struct Account {
     debts: Vec<Debt>,
     #[serde(flatten)]
     selling: SellingTerms,
+    /// What the account has refunded of the sale that the request names, without a device.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    refunded_minor: Option<u64>,
 }
 
 #[derive(Serialize)]
@@ -202,6 +205,7 @@ struct SellingTerms {
 
 /// Returns the device's account. If the request's `about` field is `credits_since=TIME`, lists only
 /// the online payments and deposits received since then, which keeps background polls small.
+/// With `sale=ID`, adds what a dispute or another device has refunded of that offline sale.
 pub(super) async fn account(
     State(public): PublicState,
     Body(signed_query): Body<SignedQuery>,
@@ -215,6 +219,18 @@ pub(super) async fn account(
             (it.line.what == "counter" && it.line.change_minor >= 0 && it.line.at >= since)
                 && !is_savings_line(it)
         });
+    }
+    if let Some(entry) = about.strip_prefix("sale=").and_then(|id| id.parse().ok()) {
+        let refunded = public.app.bank.ask(move |bank| {
+            let sale = bank.refundable(&entry).filter(|it| it.payee == customer)?;
+            let network = bank.network().id();
+            let shares = sale.parts.iter().flat_map(|(part, _)| {
+                let refunds = bank.past().account_refunds(&network, part);
+                refunds.into_iter().map(move |it| it.share(part).minor())
+            });
+            Some(shares.sum::<u64>())
+        });
+        response.refunded_minor = refunded.await?;
     }
     Ok(response)
 }
@@ -526,5 +542,6 @@ async fn account_response(
         late: debts::totals(app, customer).await?,
         debts: owed,
         selling: selling_terms(public, author).await?,
+        refunded_minor: None,
     }))
 }
