@@ -209,7 +209,8 @@ fn directory_keeps_network_across_sigkill_and_seed_fixes_ids() {
         [network["network"].clone(), column(phones, "account"), column(phones, "author")]
     };
     let first = user.up("s.toml --dir kept");
-    assert_eq!(column(&first.ready["phones"], "can_pay_minor"), json!([25_050, 100_000]));
+    // Meena's larger grants can arrive before the notice that says how much of them is her limit.
+    user.await_column("can_pay_minor", json!([25_050, 100_000]));
     let (first_ids, token) = (ids(&first), first.ready["phones"][0]["token"].clone());
     user.run("pay asha meena 100");
     user.wait();
