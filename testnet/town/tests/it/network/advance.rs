@@ -40,7 +40,7 @@ fn assert_no_trouble(up: &Up) {
 }
 
 /// Runs `hundi` on a phone, and returns what it prints, on one line.
-fn hundi(user: &User, up: &Up, at: usize, args: &str) -> String {
+pub(super) fn hundi(user: &User, up: &Up, at: usize, args: &str) -> String {
     let program = Binaries::find().unwrap().hundi.display().to_string();
     let args = format!("--dir {} {args}", up.ready["phones"][at]["dir"].as_str().unwrap());
     let output = user.command(&program, &args).output().unwrap();

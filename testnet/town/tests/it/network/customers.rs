@@ -1,5 +1,6 @@
 //! Adding phones, paying online, refunds, wrong clocks and customers' tokens.
 
+use super::advance::hundi;
 use super::{User, client};
 use hundi_kit::http::Http;
 use hundi_kit::wait::until;
@@ -66,20 +67,20 @@ fn skewed_phone_has_its_own_time_until_it_hears_from_its_bank() {
 #[test]
 fn connected_shop_refunds_only_what_a_dispute_has_left() {
     let user = User::new();
-    let up = user.up("--phones 1");
-    user.run("add zoya");
-    let sale = user.run("pay asha zoya 150")["payment_id"].as_str().unwrap().to_owned();
+    let up = user.up("--phones 2");
+    let sale = user.run("pay asha ravi 150")["payment_id"].as_str().unwrap().to_owned();
     user.wait();
     let bank = client(&up.ready["banks"][0]);
     let accounts: Value = bank.get("/v1/accounts").unwrap();
-    let shop = accounts["accounts"].as_array().unwrap().iter().find(|it| it["name"] == "zoya");
+    let shop = accounts["accounts"].as_array().unwrap().iter().find(|it| it["name"] == "ravi");
     let dispute = format!("/v1/accounts/{}/dispute", shop.unwrap()["id"].as_str().unwrap());
     let body = json!({ "note": "Half was spoilt", "payment": sale });
     let review: Value = bank.post(&dispute, &body).unwrap();
     let confirm = format!("/v1/reviews/{}/confirm", review["id"].as_str().unwrap());
     bank.post::<Value>(&confirm, &json!({ "refund_minor": 5_000 })).unwrap();
-    user.fails(&format!("refund zoya {sale}"), 1, "100.00 INR is left to refund");
-    user.run(&format!("refund zoya {sale} 100"));
+    let said = hundi(&user, &up, 1, &format!("refund {sale}"));
+    assert!(said.contains("100.00 INR is left to refund"), "{said}");
+    hundi(&user, &up, 1, &format!("refund {sale} 100"));
     user.wait();
     user.await_column("balance_minor", json!([500_000, 500_000]));
 }
