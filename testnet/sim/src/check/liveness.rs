@@ -12,6 +12,7 @@ use hundi_journal::bank::{Bank, Profile};
 use hundi_journal::input::Input;
 use hundi_journal::state::EntryStatus;
 use hundi_ledger::id::{AuthorId, Hash};
+use hundi_ledger::limits::CARRY_WINDOW;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::proof::Claim;
@@ -333,7 +334,15 @@ impl World {
                 view.state,
                 PaymentState::Signed | PaymentState::Delivered | PaymentState::Received
             );
-            open.then_some(view.state.word())
+            // A later grant that came without its checkpoint makes relays drop the entry. The phone
+            // then learns the outcome with its next entry, or at the visit that a later phase checks.
+            let author = engine.author(&known.author, &device.disk);
+            let is_dropped = author.is_some_and(|it| {
+                let carried_from = |to: u32| to.saturating_sub(CARRY_WINDOW - 1);
+                it.grants().any(|grant| view.sequence < carried_from(grant.carry_to))
+            });
+            let can_wait = is_dropped && !is_presented && self.scenario.visits;
+            (open && !can_wait).then_some(view.state.word())
         };
         let payee = known.payee.filter(|_| accepted);
         let nodes = [(kept == Some(known.author)).then_some(payer), payee];
