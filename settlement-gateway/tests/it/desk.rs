@@ -1,7 +1,7 @@
 //! The back office: staff login, roles and two-person approval.
 
 mod account_numbers;
-mod again;
+pub mod again;
 mod cash_debts;
 mod checks;
 mod control;

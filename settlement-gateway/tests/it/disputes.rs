@@ -201,4 +201,8 @@ async fn racing_confirmations_refund_once() {
         audited(bank);
     });
     test.await;
+    if let Some(second) = second {
+        second.stop().await;
+    }
+    first.stop().await;
 }

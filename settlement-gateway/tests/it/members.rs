@@ -2,16 +2,19 @@
 
 use crate::client::Api;
 use crate::command_line::{command, fails, json};
+use crate::desk::again::register;
 use crate::desk::newcomers::join;
 use crate::desk::{agree, deed, member};
 use crate::events::text;
 use crate::gateway::{Setup, audited, init, open};
 use data_encoding::BASE32_NOPAD;
 use hundi_ledger::join::JoiningDevice;
+use hundi_node::home::Home;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
+use tokio::runtime::Handle;
 
 pub const MEMBERS: &str = "Member No,Name,Father/Husband Name,Village,Mobile\n\
     007,Asha Patil,Ramesh,Rampur,98765 43210\n\
@@ -97,11 +100,12 @@ fn import_sets_the_village_fills_gaps_and_names_differences() {
 
 #[test]
 fn import_killed_after_the_details_still_indexes_the_number() {
+    crate::gateway::restore_check::bypass_mirror();
     at_a_directory(|dir, _, _| {
         let account = &accounts(dir, "member,name\nM1,Lata More\n")[0];
-        let database = rusqlite::Connection::open(dir.join("register.sqlite")).unwrap();
-        let forgotten = database.execute("DELETE FROM drawer WHERE kind = 'imported member'", []);
-        assert_eq!(forgotten.unwrap(), 1);
+        let database = Handle::current().block_on(register(&Home::open(dir).unwrap()));
+        let forget = "DELETE FROM drawer WHERE kind = 'imported member'";
+        assert_eq!(database.change(&[(forget, Vec::new())]).unwrap(), [1]);
         import(dir, &format!("member,name,hundi account\nM1,Lata More,{account}\n"));
         assert_eq!(import(dir, "member,name\nM1,Lata More\n")["existing"], 1);
     });

@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 const ROLES: [&str; 3] = ["support", "reviewer", "admin"];
 
 /// Opens the gateway's customer database, which stores the change requests.
-async fn register(home: &Home) -> Box<dyn Database> {
+pub async fn register(home: &Home) -> Box<dyn Database> {
     let (place, home) = (place(home).await, home.clone());
     let open = move || -> Box<dyn Database> {
         match place {
