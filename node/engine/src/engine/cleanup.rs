@@ -95,7 +95,8 @@ impl Engine {
     fn pinned(&self) -> SortedSet<AuthorId> {
         let of_wallet = self.wallet.iter().flat_map(Wallet::authors);
         let of_box = self.mailbox.iter().flat_map(Mailbox::authors);
-        of_wallet.chain(of_box).chain(self.links.proven_keys()).collect()
+        let of_links = self.links.proven_keys().chain(self.links.announced_payers());
+        of_wallet.chain(of_box).chain(of_links).collect()
     }
 
     fn has_alert(&self, author: &AuthorId) -> bool {

@@ -8,6 +8,7 @@ use crate::output::{Event, Published};
 use crate::step::Step;
 use crate::wallet::{EntryRelevance, PendingPayment};
 use alloc::vec::Vec;
+use hundi_ledger::id::Serial;
 use hundi_ledger::record::entry::{Entry, SignedHeader};
 use hundi_ledger::record::grant::Grant;
 use hundi_ledger::record::item::{Item, Subject};
@@ -87,6 +88,9 @@ impl Engine {
         let verified = self.relay.verify_record(item, step);
         if let (Some(told), Ok(_) | Err(Published::Known)) = (told, &verified) {
             self.with_wallet(step, |wallet, _, _| wallet.cache_checkpoint(told));
+        }
+        if let (Key::Grant(payer, Serial::ENROLMENT), Some(link)) = (key, source.link()) {
+            self.links.announce_payer(link, payer);
         }
         // A grant in a courier's parcel asks for its author's newer ones.
         if let (Key::Grant(author, _), Source::Local, Ok(_) | Err(Published::Known)) =

@@ -47,6 +47,9 @@ pub(crate) struct Link {
     pub(super) misbehaviour: Misbehaviour,
     pub(super) stranger_items: UncertifiedPeerBudget,
     pub(super) notifications: NotificationProgress,
+    /// The author of the last enrolment grant from this gateway. In a notification, that author's
+    /// payments follow, and need the grant.
+    pub(super) announced_payer: Option<AuthorId>,
     /// When this link was last sent a part of a parcel, in Unix milliseconds, and the cursor of
     /// the next part.
     pub(super) parcel: Option<(u64, u32)>,
@@ -99,6 +102,7 @@ impl Link {
             proven: None,
             misbehaviour: Misbehaviour::new(now_ms),
             stranger_items: UncertifiedPeerBudget::new(now_ms),
+            announced_payer: None,
             notifications: NotificationProgress::default(),
             parcel: None,
             mail: MailLink::default(),

@@ -10,7 +10,7 @@ use crate::limits::{ANSWER_SOON_MS, PUBLISH_ITEMS_MAX};
 use crate::output::Payload;
 use crate::step::Step;
 use alloc::vec::Vec;
-use hundi_ledger::id::Serial;
+use hundi_ledger::id::{AuthorId, Serial};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::Replica;
 use hundi_ledger::sync::{Out, TAG_ITEM};
@@ -99,6 +99,20 @@ impl Links {
         if is_notification {
             self.sync_soon(now_ms, id);
         }
+    }
+
+    /// Notes an enrolment grant from a gateway, which may begin a notification.
+    pub(crate) fn announce_payer(&mut self, id: LinkId, payer: AuthorId) {
+        if self.is_scoped_to_self(id)
+            && let Some(link) = self.links.get_mut(&id)
+        {
+            link.announced_payer = Some(payer);
+        }
+    }
+
+    /// Returns the payers whose notified payments may still be on their way.
+    pub(crate) fn announced_payers(&self) -> impl Iterator<Item = AuthorId> {
+        self.links.all().filter_map(|(_, link)| link.announced_payer)
     }
 
     /// Brings the next sync session forward, for example to confirm a notification.

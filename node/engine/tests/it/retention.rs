@@ -4,8 +4,8 @@
 use crate::bank::{ELSEWHERE, START, author};
 use crate::boundary::{RAMPUR, join, phone, records};
 use crate::world::{Over, World};
-use hundi_engine::Control;
 use hundi_engine::limits::VILLAGERS_MAX;
+use hundi_engine::{Command, Control, ask};
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::replica::Key;
 
@@ -68,6 +68,32 @@ fn expired_receipt_and_inactive_author_stay_deleted_after_restart() {
             .keys()
             .any(|key| key.starts_with(b"author/~tombstones/"))
     );
+}
+
+#[test]
+fn cleanup_during_notification_keeps_its_payer() {
+    const PAYER: u8 = 5;
+    let mut world = World::new();
+    let gateway = world.add_filtering_gateway(1);
+    world.publish(gateway, records(&world, SHOP, 0));
+    let (payer, shop) = (phone(&mut world, PAYER, 1_000, 0), phone(&mut world, SHOP, 0, RAMPUR));
+    let id = world.paid(payer, shop, 100);
+    // The shop has known the payer for so long that the next checkpoint would delete her.
+    let enrolment = records(&world, PAYER, 0).remove(1);
+    world.publish(shop, vec![enrolment.clone()]);
+    pass_days(&mut world, 1, shop, true);
+    pass_days(&mut world, 5, shop, false);
+
+    let link = world.connect_uplink(shop, gateway);
+    world.pass(2);
+    let settled = [(0, id, Outcome::Settled)];
+    let checkpoint = world.bank.checkpoint(author(PAYER), 1, Some((0, id)), &settled);
+    let entry = world.devices[payer].store.items[&Key::entry(author(PAYER), id)].clone();
+    for items in [vec![enrolment, checkpoint], vec![entry]] {
+        world.command(gateway, Command::Tell(ask::Tell { link, items }));
+        world.pass(5);
+    }
+    assert_eq!(world.word(shop, &id), "settled");
 }
 
 #[test]
