@@ -104,6 +104,12 @@ impl World {
 
     /// Checks that no honest shop owes, or has a case or freeze, once it has presented its sales.
     pub(in super::super) fn check_borrowers(&mut self) {
+        self.check_loans(true);
+    }
+
+    /// While `claims_run`, a shop may owe a sale that a restore has lost: the bank keeps its money in
+    /// the payer's reserve. Afterwards staff have paid that out.
+    pub(super) fn check_loans(&mut self, claims_run: bool) {
         let fault = self.phones().find_map(|node| {
             let shop = self.borrower(node)?;
             let key = &shop.device.key;
@@ -116,13 +122,12 @@ impl World {
             let is_expired = |id| shop.engine.guarantee(id).map(|it| it.status) == expired;
             let expired = shop.history.iter().filter(|it| is_expired(&it.id) && shop.is_coming(it));
             let expired: i128 = expired.map(|it| i128::from(it.sum.minor())).sum();
-            // The bank keeps a lost sale's money in its reserve until claims end.
             let lost = &self.hosts[self.bank_of(node) as usize].lost_sales;
             let is_lost = |it: &PaymentView| {
                 !it.outgoing && lost.contains_key(&it.id) && shop.outcome(&it.id).is_none()
             };
             let owed = -shop.position()?;
-            (owed > expired + shop.total(is_lost))
+            (owed > expired + shop.total(|it| claims_run && is_lost(it)))
                 .then(|| (Invariant::NoLoss, format!("node {node} ends up owing {owed}")))
         });
         fault.into_iter().for_each(|(invariant, what)| self.report_violation(invariant, what));

@@ -341,7 +341,7 @@ impl World {
                 let carried_from = |to: u32| to.saturating_sub(CARRY_WINDOW - 1);
                 it.grants().any(|grant| view.sequence < carried_from(grant.carry_to))
             });
-            let can_wait = is_dropped && !is_presented && self.scenario.visits;
+            let can_wait = node == payer && is_dropped && !is_presented && self.scenario.visits;
             (open && !can_wait).then_some(view.state.word())
         };
         let payee = known.payee.filter(|_| accepted);
@@ -431,6 +431,9 @@ impl World {
         }
         for bank in 0..self.hosts.len() as u32 {
             self.decide_held_debts(bank, true);
+        }
+        self.check_loans(false);
+        for bank in 0..self.hosts.len() as u32 {
             self.write_off_advances(bank);
             let told = self.hosts[bank as usize].sync();
             self.check_committed(bank, &told);
