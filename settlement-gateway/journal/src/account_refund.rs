@@ -38,14 +38,27 @@ pub struct Request {
 /// A refund that has been paid.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct AccountRefund {
-    /// What was asked for.
+    /// The request that this refund answers.
     pub request: Request,
     /// The id of the sale.
     pub sale: Hash,
     /// The account that was credited.
     pub payer: CustomerId,
+    /// The device that paid the sale. Signed refunds are addressed to it.
+    pub paying_device: PublicKey,
     /// The amount that counts against each entry.
-    pub shares: Vec<(Hash, Amount)>,
+    pub shares: Vec<Share>,
+}
+
+/// The part of a refund that counts against one entry of its sale.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub struct Share {
+    /// The entry.
+    pub entry: Hash,
+    /// The entry's own amount. It bounds the refunds even while a restored bank lacks the entry.
+    pub paid: Amount,
+    /// The amount refunded.
+    pub amount: Amount,
 }
 
 /// A sale between two customers of this bank, with what is left to refund.
@@ -61,7 +74,7 @@ pub struct Refundable {
     pub payer: CustomerId,
     /// The currency of both accounts.
     pub currency: Currency,
-    /// What is left of each part that the payee has been paid and may keep.
+    /// The unrefunded amount of each part that the payee has been paid and may keep.
     pub parts: Vec<(Hash, Amount)>,
 }
 
@@ -78,12 +91,12 @@ impl AccountRefund {
 
     /// The amount of the transfer.
     pub fn amount(&self) -> Amount {
-        total(self.shares.iter().map(|it| it.1))
+        total(self.shares.iter().map(|it| it.amount))
     }
 
     /// The amount that counts against an entry.
     pub fn share(&self, entry: &Hash) -> Amount {
-        total(self.shares.iter().filter(|it| it.0 == *entry).map(|it| it.1))
+        total(self.shares.iter().filter(|it| it.entry == *entry).map(|it| it.amount))
     }
 
     /// The id under which an entry lists this among its refunds.
@@ -94,7 +107,7 @@ impl AccountRefund {
 }
 
 impl Refundable {
-    /// What is left of the whole sale.
+    /// The unrefunded amount of the whole sale.
     pub fn left(&self) -> Amount {
         total(self.parts.iter().map(|it| it.1))
     }
@@ -167,7 +180,7 @@ impl Bank {
         total(refunds.iter().map(|it| it.share(entry)))
     }
 
-    /// What is left of an entry's amount after all its refunds, even those that it does not list yet.
+    /// An entry's amount less all its refunds, even those that it does not list yet.
     fn unrefunded(&self, entry: &EntryState) -> Amount {
         let unlisted = self.unlisted_refunds(entry).into_iter().map(|it| it.1);
         let refunded = total(unlisted.chain([entry.refunds.total()]));
@@ -181,18 +194,26 @@ impl Bank {
         let mut all = Vec::from_iter(from_account.map(|it| (it.listed_id(), it.share(&id))));
         // Only a recovered checkpoint can settle a signed refund first, and the query is costly.
         if !self.state.acknowledged.is_empty() {
-            let payer = Topic::Payee(entry.header.header.author.key);
-            for event in self.past.about(&network, &payer, u64::MAX, usize::MAX) {
-                if let Change::EntryOpened { entry: refund, opened } = event.change
-                    && opened.original(self.state.bank) == Some(id)
-                    && let Some(paid) = self.entry(&refund).filter(EntryState::is_paid)
-                    && all.iter().all(|it| it.0 != refund)
-                {
-                    all.push((refund, paid.sum()));
-                }
-            }
+            all.extend(self.signed_refunds(&id, entry.header.header.author.key));
         }
         all.retain(|(refund, _)| entry.refunds.standing().all(|(id, _)| id != *refund));
+        all
+    }
+
+    /// The paid refunds that devices have signed for an entry of `payer`, newest first. The bank need
+    /// not have the entry.
+    pub(crate) fn signed_refunds(&self, entry: &Hash, payer: PublicKey) -> Vec<(Hash, Amount)> {
+        let (network, topic) = (self.network.id(), Topic::Payee(payer));
+        let mut all = Vec::<(Hash, Amount)>::new();
+        for event in self.past.about(&network, &topic, u64::MAX, usize::MAX) {
+            if let Change::EntryOpened { entry: refund, opened } = event.change
+                && opened.original(self.state.bank) == Some(*entry)
+                && let Some(paid) = self.entry(&refund).filter(EntryState::is_paid)
+                && all.iter().all(|it| it.0 != refund)
+            {
+                all.push((refund, paid.sum()));
+            }
+        }
         all
     }
 }

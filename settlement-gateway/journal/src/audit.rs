@@ -32,7 +32,7 @@ use hundi_ledger::record::entry::{Header, SignedHeader, body_hash};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::sign::{verify, verify_batch};
 use postings::{change_of, credited, debited, debited_from_payee, is_payee, reserve_changes};
-use refunds::Exceeded;
+use refunds::Bound;
 use seen::{AuditedEntry, AuditedRefund, DoubleSpenders, Grants};
 
 /// An invariant violation. The first field of each variant is the event number.
@@ -160,7 +160,7 @@ pub struct Auditor {
     /// Refund entries, by id.
     refunds: BTreeMap<Hash, AuditedRefund>,
     /// The entries that have refunds from the account.
-    from_account: BTreeMap<Hash, Option<Exceeded>>,
+    from_account: BTreeMap<Hash, Bound>,
     holds: holds::Holds,
     debts: debts::Debts,
     payouts: payouts::Payouts,
@@ -335,6 +335,7 @@ impl Auditor {
             place.insert(seen);
             self.received += 1;
         }
+        self.check_bound(number, id);
         id
     }
 
@@ -570,13 +571,16 @@ impl Auditor {
             // A refund from the online balance has its amount in the body, not the header.
             (Some(refund), _) => refund.sum,
             (None, Some(seen)) => seen.amount(),
-            // The original is audited by another bank or another shard.
-            (None, None) if original != by || !self.is_in_shard(&original) => Amount::MAX.minor(),
+            (None, None) if !self.is_in_shard(&original) => Amount::MAX.minor(),
+            // The original is at another bank, or a restore has lost it.
+            (None, None) if original != by => {
+                self.from_account.get(&original).map_or(Amount::MAX.minor(), |it| it.paid)
+            }
             (None, None) => 0,
         };
         if returned > paid && !self.was_settled_before_restore(&original, &by) {
             match self.from_account.get_mut(&original) {
-                Some(exceeded) => *exceeded = Some(Exceeded { event: number, paid }),
+                Some(bound) => bound.exceeded_by = Some(number),
                 None => self.findings.push(Finding::OverReturned(number, original)),
             }
         }

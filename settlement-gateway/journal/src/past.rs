@@ -105,7 +105,7 @@ impl Event {
             tell(crate::sale::successors(&previous));
         }
         if let Some(refund) = AccountRefund::of(&self.change) {
-            refund.shares.iter().for_each(|(entry, _)| tell(account_refund::topic(entry)));
+            refund.shares.iter().for_each(|it| tell(account_refund::topic(&it.entry)));
         }
         if let Some(archived) = ArchivedGrants::of(&self.change) {
             let topics = archived.serials().map(|it| grants::topic(&archived.author, it));

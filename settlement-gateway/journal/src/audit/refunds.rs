@@ -3,17 +3,19 @@
 
 use super::postings::credited;
 use super::{Auditor, Finding};
-use crate::account_refund::AccountRefund;
+use crate::account_refund::{AccountRefund, Share};
 use crate::state::event::Event;
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
+use hundi_ledger::id::Hash;
 
-/// The last event that took an entry's refunds beyond its amount.
+/// The limit on the refunds of an entry that has one from the account.
 #[derive(Clone, Copy, Debug, BorshSerialize, BorshDeserialize)]
-pub(super) struct Exceeded {
-    pub(super) event: u64,
-    /// The entry's amount, in minor units.
+pub(super) struct Bound {
+    /// The entry's amount as that refund states it, in minor units.
     pub(super) paid: u64,
+    /// The last event that took the refunds beyond it.
+    pub(super) exceeded_by: Option<u64>,
 }
 
 impl Auditor {
@@ -24,9 +26,11 @@ impl Auditor {
             if posted() != refund.amount().minor() {
                 self.findings.push(Finding::OverReturned(event.number, refund.sale));
             }
-            for &(entry, share) in &refund.shares {
-                self.from_account.entry(entry).or_default();
-                self.count_return(event.number, entry, refund.listed_id(), share.minor());
+            for &Share { entry, paid, amount } in &refund.shares {
+                let bound = Bound { paid: paid.minor(), exceeded_by: None };
+                self.from_account.entry(entry).or_insert(bound);
+                self.check_bound(event.number, entry);
+                self.count_return(event.number, entry, refund.listed_id(), amount.minor());
             }
         } else if let Some(id) = event.excess_of() {
             let sum = posted();
@@ -39,11 +43,20 @@ impl Auditor {
         }
     }
 
+    /// Compares an entry's amount with the one that its refunds state, once the journal has both.
+    pub(super) fn check_bound(&mut self, number: u64, entry: Hash) {
+        if let Some(bound) = self.from_account.get(&entry)
+            && self.entries.get(&entry).is_some_and(|seen| seen.amount() != bound.paid)
+        {
+            self.findings.push(Finding::WrongAmount(number, entry));
+        }
+    }
+
     /// Reports each excess that has not been taken back.
     pub(super) fn lasting_excess(&self) -> Vec<Finding> {
-        let found = self.from_account.iter().filter_map(|(entry, exceeded)| {
-            let Exceeded { event, paid } = (*exceeded)?;
-            (*self.returned.get(entry)? > paid).then_some(Finding::OverReturned(event, *entry))
+        let found = self.from_account.iter().filter_map(|(entry, bound)| {
+            let finding = Finding::OverReturned(bound.exceeded_by?, *entry);
+            (*self.returned.get(entry)? > bound.paid).then_some(finding)
         });
         found.collect()
     }

@@ -85,7 +85,7 @@ impl Auditor {
         }
         let past = past.clone().until(self.period.closed);
         if let Some(refund) = AccountRefund::of(&event.change) {
-            entries.extend(refund.shares.iter().map(|it| it.0));
+            entries.extend(refund.shares.iter().map(|it| it.entry));
         }
         for transaction in &event.transactions {
             match transaction.key() {

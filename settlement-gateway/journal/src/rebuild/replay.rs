@@ -78,15 +78,12 @@ impl Rebuild<'_, '_> {
     /// Whether the change is a refund that no longer fits, because others were made after its loss.
     fn exceeds_its_payment(&self, change: &Change) -> bool {
         if let Some(refund) = AccountRefund::of(change) {
-            return refund.shares.iter().any(|(id, share)| {
-                self.work.entry(id).is_some_and(|entry| match entry.standing {
-                    EntryStatus::Decided(outcome) if outcome != Outcome::Settled => true,
-                    // Signed refunds do not count, because they give up their excess.
-                    _ => {
-                        let refunded = self.work.bank.refunded_from_account(id);
-                        *share > entry.sum().sub(refunded).unwrap_or_default()
-                    }
-                })
+            return refund.shares.iter().any(|share| {
+                let standing = self.work.entry(&share.entry).map(|it| it.standing);
+                // Signed refunds do not count, because they give up their excess.
+                let refunded = self.work.bank.refunded_from_account(&share.entry);
+                matches!(standing, Some(EntryStatus::Decided(it)) if it != Outcome::Settled)
+                    || share.amount > share.paid.sub(refunded).unwrap_or_default()
             });
         }
         let Change::RefundPosted { refund } = change else { return false };

@@ -335,7 +335,7 @@ impl Rebuild<'_, '_> {
         }
         for record in replayed {
             if let Some(refund) = AccountRefund::of(&record.change) {
-                sales.extend(refund.shares.iter().map(|it| it.0));
+                sales.extend(refund.shares.iter().map(|it| it.entry));
                 self.replay(record);
             }
         }
@@ -353,11 +353,6 @@ impl Rebuild<'_, '_> {
             }
             self.work.record_returned(id, &held, back);
         }
-        for sale in sales {
-            for excess in self.work.excess_refunds(sale) {
-                self.advance(excess.from, excess.currency, excess.amount);
-                self.work.return_excess(excess);
-            }
-        }
+        sales.into_iter().for_each(|sale| self.work.return_excess(sale));
     }
 }

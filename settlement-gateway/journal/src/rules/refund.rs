@@ -5,7 +5,7 @@
 
 mod excess;
 
-use crate::account_refund::{AccountRefund, Request};
+use crate::account_refund::{AccountRefund, Request, Share};
 use crate::books::account::Account;
 use crate::debt::HoldReason;
 use crate::fact::{ACCOUNT_REFUND, Fact};
@@ -68,7 +68,18 @@ impl Work<'_> {
         let ends = [sale.payee, sale.payer].map(Account::Customer);
         let transaction = leg(id, ends, amount, sale.currency)?;
         self.check_funds(&transaction)?;
-        let refund = AccountRefund { request, sale: sale.sale, payer: sale.payer, shares };
+        let header =
+            |id: &Hash| self.entry(id).map(|it| &it.header.header).ok_or(OperateError::NoTransfer);
+        let mut refund = AccountRefund {
+            request,
+            sale: sale.sale,
+            payer: sale.payer,
+            paying_device: header(&request.entry)?.author.key,
+            shares: Vec::new(),
+        };
+        for (entry, amount) in shares {
+            refund.shares.push(Share { entry, paid: header(&entry)?.amount, amount });
+        }
         let data = codec::encode(&refund);
         let fact = Fact { id, at_micros: self.micros(), kind: ACCOUNT_REFUND, data };
         self.record(Change::Noted { fact }, [transaction].into());

@@ -5,7 +5,7 @@ mod cleared;
 mod given_up;
 mod pending;
 
-use crate::account_refund::AccountRefund;
+use crate::account_refund::{AccountRefund, Share};
 use crate::books::account::Account;
 use crate::books::transaction::{Key, Side, Transaction};
 use crate::debt::return_id;
@@ -173,8 +173,8 @@ impl Work<'_> {
 
     /// Adds a refund from the account to the refunded totals of its sale's entries.
     pub(crate) fn mark_account_refund(&mut self, refund: &AccountRefund) {
-        for &(entry, share) in &refund.shares {
-            self.list_refund(entry, refund.listed_id(), share);
+        for &Share { entry, amount, .. } in &refund.shares {
+            self.list_refund(entry, refund.listed_id(), amount);
             // A signed refund that waits for funds may no longer fit.
             self.decided.insert(entry);
         }

@@ -89,9 +89,7 @@ impl Work<'_> {
             self.reject_unpaid(id, Outcome::RejectedRefused);
         }
         let sale = self.original_of(&id).unwrap_or(id);
-        for excess in self.excess_refunds(sale) {
-            self.return_excess(excess);
-        }
+        self.return_excess(sale);
     }
 
     /// Rejects the open entries for which `rejection` finds one in a checkpoint. Nothing else may

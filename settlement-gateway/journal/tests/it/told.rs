@@ -1,6 +1,8 @@
 //! Re-settlement after a restore: payments that checkpoints or clearings show as settled go to
 //! their original payees, however late they are resubmitted.
 
+mod refunds;
+
 use crate::world::*;
 use hundi_journal::account::Account;
 use hundi_journal::account_refund::Request;

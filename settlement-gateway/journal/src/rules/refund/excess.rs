@@ -2,7 +2,8 @@
 //!
 //! A signed refund that a restore has lost is final, and settles again even if the sale has been
 //! refunded from the account meanwhile. Its excess then returns to the shop, and counts as a refund of
-//! that refund. The posting is not exported, because a rebuild derives it again.
+//! that refund. This happens as soon as the bank has both refunds, with or without the sale. The
+//! posting is not exported, because a rebuild derives it again.
 
 use crate::account_refund::{EXCESS, total};
 use crate::books::account::Account;
@@ -17,45 +18,43 @@ use hundi_ledger::id::Hash;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::record::checkpoint::Outcome;
 
-/// An amount that a signed refund has paid beyond its sale.
-pub(crate) struct Excess {
+/// The money that a signed refund has left with its payee.
+struct Kept {
     refund: Hash,
     /// The account that the refund has credited.
-    pub(crate) from: Account,
+    from: Account,
     to: Account,
-    pub(crate) currency: Currency,
-    pub(crate) amount: Amount,
+    currency: Currency,
+    amount: Amount,
 }
 
 impl Work<'_> {
-    /// Finds the excess of an entry's refunds, if one of them is from the account.
-    pub(crate) fn excess_refunds(&mut self, sale: Hash) -> Vec<Excess> {
-        let from_account = self.bank.refunded_from_account(&sale);
-        if from_account.is_zero() {
-            return Vec::new();
-        }
+    /// Returns the excess of an entry's refunds to the shop, if one of them is from the account.
+    pub(crate) fn return_excess(&mut self, sale: Hash) {
+        let from_account = self.bank.past.account_refunds(&self.bank.network.id(), &sale);
+        let Some(first) = from_account.first() else { return };
+        let Some(share) = first.shares.iter().find(|it| it.entry == sale) else { return };
         self.mark_earlier_refunds(sale);
-        let Some(entry) = self.entry(&sale).cloned() else { return Vec::new() };
-        let kept = Vec::from_iter(entry.refunds.standing().filter_map(|(id, _)| self.kept(id)));
-        let refunded = total(kept.iter().map(|it| it.amount).chain([from_account]));
-        let mut left = refunded.sub(entry.sum()).unwrap_or_default();
-        let mut all = Vec::new();
-        for it in kept.into_iter().rev() {
+        let signed = self.bank.signed_refunds(&sale, first.paying_device);
+        let kept = Vec::from_iter(signed.into_iter().filter_map(|(id, _)| self.kept(id)));
+        let shares = from_account.iter().map(|it| it.share(&sale));
+        let refunded = total(kept.iter().map(|it| it.amount).chain(shares));
+        let mut left = refunded.sub(share.paid).unwrap_or_default();
+        for it in kept {
             let amount = it.amount.min(left);
             left = left.sub(amount).unwrap_or_default();
-            all.push(Excess { amount, ..it });
+            self.take_back_refund(Kept { amount, ..it });
         }
-        all
     }
 
     /// Describes all that a signed refund's payee has of it, unless she has refused it.
-    fn kept(&self, refund: Hash) -> Option<Excess> {
+    fn kept(&self, refund: Hash) -> Option<Kept> {
         let entry = self.entry(&refund)?;
         if entry.standing != EntryStatus::Decided(Outcome::Settled) || entry.refused {
             return None;
         }
         let author = entry.header.header.author;
-        Some(Excess {
+        Some(Kept {
             refund,
             from: self.destination_account(&entry.opened?),
             to: self.account_of(&author),
@@ -64,10 +63,16 @@ impl Work<'_> {
         })
     }
 
-    /// Returns an excess to the shop, as far as the account has it. The audit reports any rest.
-    pub(crate) fn return_excess(&mut self, excess: Excess) {
-        let Excess { refund, from, to, currency, mut amount } = excess;
+    /// Moves an amount back to the shop. The part that the customer has spent becomes her debt to the
+    /// bank.
+    fn take_back_refund(&mut self, Kept { refund, from, to, currency, mut amount }: Kept) {
         if from.holds_money() {
+            let lacks = amount.sub(self.state().books.held(from, currency)).unwrap_or_default();
+            if let Account::Customer(customer) = from
+                && !lacks.is_zero()
+            {
+                self.post_loan(currency, [Account::CustomerLoan(customer), from], lacks);
+            }
             amount = amount.min(self.state().books.held(from, currency));
         }
         let key = Key::Operation(self.draw_reference(INSTALMENT));
