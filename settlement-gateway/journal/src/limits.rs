@@ -19,6 +19,10 @@ pub const DISCLOSURE_SECONDS: u64 = 7 * 24 * 3_600;
 /// lifetime plus the time allowed for submitting payments, after which the original cannot arrive.
 pub const REFUND_WAIT_SECONDS: u64 = 8 * 24 * 3_600;
 
+/// Maximum rejected refunds per grant that are released before its claims end. Releases are numbered
+/// in 16 bits, and a checkpoint lists fewer entries than this.
+pub const EARLY_RELEASES_MAX: u16 = 1_024;
+
 /// Maximum pending entries per author: undecrypted payments and waiting refunds. Payees submit
 /// receipts with their entries, so an honest author stays near zero. This is four times the number
 /// of unsettled entries that relays carry per author.

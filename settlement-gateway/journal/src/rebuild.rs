@@ -138,6 +138,7 @@ impl Bank {
             advanced: BTreeMap::new(),
             shown: BTreeMap::new(),
             refunds: Vec::new(),
+            rejected_refunds: Vec::new(),
             returns: Vec::new(),
             owed: BTreeSet::new(),
             decisions: replayed.iter().filter_map(Record::fact).filter_map(Decision::of).collect(),
@@ -192,6 +193,8 @@ struct Rebuild<'r, 'w> {
     shown: BTreeMap<(CustomerId, Currency), Amount>,
     /// Refunds whose originals may come later, and the accounts that they were paid to.
     refunds: Vec<(Hash, Account)>,
+    /// Rejected refunds, whose amounts a refund from the account may release.
+    rejected_refunds: Vec<Hash>,
     /// Entries that were settled and are to be returned.
     returns: Vec<Hash>,
     /// Entries that checkpoints show as debts.

@@ -132,7 +132,8 @@ fn late_signed_refund_cannot_exceed_a_disputed_sale() {
         let outcomes =
             Vec::from_iter(bank.submit(&late).into_iter().map(|mut it| it["outcome"].take()));
         assert_eq!(outcomes, ["rejected_refund", "settled"]);
-        assert_eq!(balance(bank, &hers), 500);
+        // He has the rejected 300 back from his reserve.
+        assert_eq!([&his, &hers].map(|it| balance(bank, it)), [450, 500]);
         assert_eq!(bank.read(&format!("/v1/payments/{}", first.id))["total_returned_minor"], 500);
         let seen = bank.read(&format!("/v1/refunds/{}", text(&refund["id"])));
         assert_eq!(

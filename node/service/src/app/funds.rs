@@ -74,7 +74,7 @@ pub(super) async fn recall(host: &Host, minor: u64) -> Result<Vec<String>, Walle
 }
 
 /// Refuses a refund that exceeds what a dispute has left of a sale, if the bank answers. It would be
-/// rejected, and its money would stay reserved. `left` is what the device itself has not refunded.
+/// rejected after the payer had seen it. `left` is what the device itself has not refunded.
 pub(super) async fn check_unrefunded(
     host: &Host,
     sale: &str,

@@ -236,6 +236,10 @@ impl Rebuild<'_, '_> {
     }
 
     fn replay_outcome(&mut self, id: Hash, header: &Header, outcome: Outcome) {
+        if outcome == Outcome::RejectedRefund {
+            self.rejected_refunds.push(id);
+            return self.work.reject_by_header(id, outcome);
+        }
         if is_rejection(outcome) {
             return self.work.decide_as(id, outcome);
         }
@@ -338,6 +342,9 @@ impl Rebuild<'_, '_> {
                 sales.extend(refund.shares.iter().map(|it| it.entry));
                 self.replay(record);
             }
+        }
+        for id in mem::take(&mut self.rejected_refunds) {
+            self.work.release_rejected_refund(id);
         }
         for id in mem::take(&mut self.returns) {
             self.work.mark_earlier_refunds(id);

@@ -9,7 +9,7 @@ use crate::account_refund::{AccountRefund, Request, Share};
 use crate::books::account::Account;
 use crate::debt::HoldReason;
 use crate::fact::{ACCOUNT_REFUND, Fact};
-use crate::limits::REFUND_WAIT_SECONDS;
+use crate::limits::{EARLY_RELEASES_MAX, REFUND_WAIT_SECONDS};
 use crate::refusal::OperateError;
 use crate::state::event::Change;
 use crate::state::{EntryContent, EntryState, EntryStatus};
@@ -44,7 +44,10 @@ impl Work<'_> {
                 self.pay_from_account(id);
                 self.mark_refunded(id);
             }
-            Check::Held | Check::Reject => self.decide_as(id, Outcome::RejectedRefund),
+            Check::Held | Check::Reject => {
+                self.decide_as(id, Outcome::RejectedRefund);
+                self.release_rejected_refund(id);
+            }
             Check::Wait => self.wait(id),
             Check::Good if !header.amount.is_zero() => {
                 self.pay_from_reserve(id, header, refund);
@@ -52,6 +55,30 @@ impl Work<'_> {
             }
             Check::Good if self.refund_from_balance(id) => self.mark_refunded(id),
             Check::Good => self.wait(id),
+        }
+    }
+
+    /// Releases a rejected refund's amount from its reserve, if the sale was refunded from the account:
+    /// an offline device cannot know of that. Call it once per entry. A double spender's reserve stays.
+    pub(crate) fn release_rejected_refund(&mut self, id: Hash) {
+        let rejected = EntryStatus::Decided(Outcome::RejectedRefund);
+        let Some(entry) = self.entry(&id).filter(|it| it.standing == rejected) else { return };
+        let (state, header) = (self.state(), &entry.header.header);
+        let (key, serial) = (header.author.key, header.serial);
+        let Some((author, grant)) = state.authors.get(&key).zip(state.grant(&key, serial)) else {
+            return;
+        };
+        let amount = header.amount.min(self.free(&key, grant));
+        let stays = amount.is_zero()
+            || author.proof.is_some()
+            || grant.claims_ended
+            || grant.releases >= EARLY_RELEASES_MAX
+            || self
+                .original_of(&id)
+                .is_none_or(|it| self.bank.refunded_from_account(&it).is_zero());
+        if !stays {
+            let transactions = self.release(&key, serial, amount);
+            self.record(Change::Operated, transactions);
         }
     }
 

@@ -100,7 +100,8 @@ impl Work<'_> {
             return;
         }
         if let Some(rejected) = self.lost_rejection(&id, &header) {
-            return self.reject_by_header(id, rejected);
+            self.reject_by_header(id, rejected);
+            return self.release_rejected_refund(id);
         }
         let known = matches!(header.kind, Kind::PAYMENT | Kind::REFUND);
         if !known || bearer && header.kind != Kind::PAYMENT {
@@ -137,7 +138,7 @@ impl Work<'_> {
 
     /// Rejects an entry on its header alone. Still tries to decrypt it, so that the payee can be
     /// notified.
-    fn reject_by_header(&mut self, id: Hash, outcome: Outcome) {
+    pub(crate) fn reject_by_header(&mut self, id: Hash, outcome: Outcome) {
         let unread = self.entry(&id).is_some_and(|entry| entry.opened.is_none());
         if unread && let Some(Ok(plaintext)) = self.open_derived(&id) {
             self.record_opened(id, &plaintext);

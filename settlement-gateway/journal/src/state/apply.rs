@@ -3,6 +3,7 @@
 
 use crate::books::Overdrawn;
 use crate::books::account::CustomerId;
+use crate::books::transaction::Key;
 use crate::debt::Cause;
 use crate::limits::REMEMBERED_VERSIONS;
 use crate::state::event::{Change, Event};
@@ -97,7 +98,14 @@ impl State {
                 author.grants.insert(serial, Box::new(state));
                 self.deadlines.insert((until, key, serial));
             }
-            Change::Operated => self.forget_emptied(event),
+            Change::Operated => {
+                for transaction in &event.transactions {
+                    if let Key::Release(author, serial, _) = transaction.key() {
+                        self.grant_mut(&author.key, serial)?.releases += 1;
+                    }
+                }
+                self.forget_emptied(event);
+            }
             Change::FormatRaised { version } => self.raise_format(*version, event.number)?,
             Change::Noted { fact } if fact.is_derived() && self.has_debts_format() => {
                 self.apply_derived(event, fact)?

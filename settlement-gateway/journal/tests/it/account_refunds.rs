@@ -92,6 +92,28 @@ fn account_refund_needs_funds_and_ends_a_waiting_refund() {
 }
 
 #[test]
+fn refund_rejected_after_an_account_refund_is_released_once() {
+    let Sale { mut world, payer, shop, mut shop_log, made } = sale();
+    refund(&mut world, &made, 1, None).unwrap();
+    let signed = shop_log.refund(&shop, &payer, made.id, 30, true);
+    for _ in 0..2 {
+        world.submit(&[&signed.item]);
+        assert_eq!(world.outcome(&signed), Some(Outcome::RejectedRefund));
+        assert_eq!(held(&world.bank), [30, 30]);
+    }
+    let mut bank = Bank::new(network(), BANK, Profile::default()).unwrap();
+    for _ in 0..2 {
+        assert_eq!(rebuild(&mut bank, &world, &[&made.item, &signed.item]), []);
+        assert_eq!(held(&bank), [30, 30]);
+    }
+    world.submit(&[&shop_log.close(&shop).item]);
+    assert_eq!(held(&world.bank), [30, 100]);
+    world.tick_at(CLAIM_UNTIL);
+    assert_eq!(held(&world.bank), [100, 100]);
+    world.check();
+}
+
+#[test]
 fn refusal_returns_only_the_rest_also_in_a_rebuild() {
     let Sale { mut world, shop, made, .. } = sale();
     refund(&mut world, &made, 1, Some(10)).unwrap();
@@ -120,7 +142,7 @@ fn account_refund_counts_against_a_sale_that_returns_after_it() {
     assert_eq!(submit(&mut bank, &made), Outcome::Settled);
     assert_eq!(bank.refundable(&made.id).unwrap().left(), amount(10));
     let late = shop_log.refund(&shop, &payer, made.id, 11, true);
-    assert_eq!((submit(&mut bank, &late), held(&bank)), (Outcome::RejectedRefund, [20, 10]));
+    assert_eq!((submit(&mut bank, &late), held(&bank)), (Outcome::RejectedRefund, [20, 21]));
 }
 
 #[test]
