@@ -170,9 +170,9 @@ fn dispute_counts_against_an_order_and_its_surplus() {
     });
 }
 
-/// In the suite `postgres-api`, the confirmations use different gateways.
+/// In the suite `postgres-api`, the decisions use different gateways.
 #[tokio::test(flavor = "multi_thread")]
-async fn racing_confirmations_refund_once() {
+async fn racing_decisions_refund_once_and_end_confirmed() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let replica = replica(&home).await;
@@ -183,7 +183,18 @@ async fn racing_confirmations_refund_once() {
     };
     let other = second.as_ref().unwrap_or(&first).with(Api::clone).await;
     let test = first.with(move |bank| {
-        let ([(_, his), (_, hers)], online) = online_sale(bank, &people);
+        let ([(_, his), (buyer, hers)], online) = online_sale(bank, &people);
+        for round in 0..8 {
+            let (key, sale) = (format!("race-{round}"), json!({ "to": his, "amount_minor": 100 }));
+            let paid = buyer.move_by(&key, "/v1/payments", &sale).1;
+            let path = dispute(bank, &his, text(&paid["id"]));
+            thread::scope(|scope| {
+                scope.spawn(|| confirm(bank, &path, None));
+                scope.spawn(|| other.post(&path.replace("confirm", "clear"), &json!({})));
+            });
+            let review = bank.read(path.trim_end_matches("/confirm"));
+            assert_eq!((text(&review["status"]), balance(bank, &hers)), ("confirmed", 4_000));
+        }
         let ((shop, shops), (mut asha, ashas)) =
             (open(bank, "Ravi", 1, 900, 900), open(bank, "Asha", 2, 900, 900));
         let offline = asha.pay(&shop, 500);

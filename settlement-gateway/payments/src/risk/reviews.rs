@@ -10,7 +10,8 @@ use hundi_gateway_service::idempotency::keyed;
 use hundi_gateway_service::paging::{Page, Paged, paged};
 use hundi_gateway_service::posting::lookup;
 use hundi_gateway_service::rbac::{self, Principal};
-use hundi_gateway_service::safety::recovery_records::{Fact, record};
+use hundi_gateway_service::safety::projection;
+use hundi_gateway_service::safety::recovery_records::{Fact, record, record_if};
 use hundi_gateway_service::{Service, parse, validate};
 use hundi_gateway_storage::db::risk::{Review, ReviewOutline};
 use hundi_gateway_storage::db::{complaints, customer_details, orders, risk};
@@ -28,10 +29,12 @@ use hundi_gateway_types::dto::risk::{
 };
 use hundi_gateway_types::dto::staff::Role::{Reviewer, Support};
 use hundi_journal::account::CustomerId;
+use hundi_journal::bank::Bank;
 use hundi_journal::event::Change;
 use hundi_journal::hold::{Actor, EscrowId, Purpose};
 use hundi_journal::input::part_of;
-use hundi_ledger::id::Hash;
+use hundi_journal::past::EventHistory;
+use hundi_ledger::id::{Hash, NetworkId};
 use hundi_service::money::parse_currency;
 use hundi_service::pasted;
 use serde::Deserialize;
@@ -210,18 +213,28 @@ pub async fn find_refund(app: &Service, review: &Review) -> Result<Option<Disput
     let Some(key) = refund_key(review) else { return Ok(None) };
     let (past, network) = (app.bank.ask(|bank| bank.past().clone()).await?, app.network);
     app.with_journal(move |journal| {
-        let reference = match past.record(&network, key.0).map(|it| it.change) {
-            Some(Change::RefundPosted { refund }) => {
-                part_of(&refund.funding.unwrap_or(refund.transfer), refund.part)
-            }
-            _ => orders::offline::Refund::reference_of(key),
-        };
-        let refund = lookup::find_posted_in(&past, &network, reference).map(|(it, _)| {
-            DisputeRefund { id: PaymentId(reference).to_string(), amount_minor: it.amount.minor() }
-        });
+        let refund = find_refund_in(&past, &network, key);
         journal.sound().map(|()| refund)
     })
     .await
+}
+
+fn find_refund_in(
+    past: &EventHistory,
+    network: &NetworkId,
+    key: OperationId,
+) -> Option<DisputeRefund> {
+    let reference = match past.record(network, key.0).map(|it| it.change) {
+        Some(Change::RefundPosted { refund }) => {
+            part_of(&refund.funding.unwrap_or(refund.transfer), refund.part)
+        }
+        _ => orders::offline::Refund::reference_of(key),
+    };
+    let (posted, _) = lookup::find_posted_in(past, network, reference)?;
+    Some(DisputeRefund {
+        id: PaymentId(reference).to_string(),
+        amount_minor: posted.amount.minor(),
+    })
 }
 
 async fn open_flag(call: Call, body: FlagRequest) -> Result<ReviewResponse, Problem> {
@@ -395,6 +408,8 @@ pub async fn close(
     Call { app, at: id, number, .. }: Call,
     state: State,
 ) -> Result<ReviewResponse, Problem> {
+    // Another gateway may have cleared a dispute just before its refund, which then revises that.
+    projection::catch_up(&app).await?;
     let review = load(&app, &id).await?;
     if review.matter == ReviewCause::Held {
         held_payments::decide(
@@ -405,17 +420,28 @@ pub async fn close(
         )
         .await?;
     } else if review.state != state {
-        if state == State::Cleared && find_refund(&app, &review).await?.is_some() {
-            let detail = "this dispute has refunded its payment, so it can only be confirmed";
-            return Err(Problem::conflict(detail).with_code(ErrorCode::Returned));
-        }
         let account = parse(&review.account, "account")?;
-        let outline = ReviewOutline::new(account, &review);
-        journal(&app, account, outline.decided(state == State::Confirmed, app.clock.now())).await?;
+        let decided = ReviewOutline::new(account, &review)
+            .decided(state == State::Confirmed, app.clock.now());
+        if let Some(key) = refund_key(&review).filter(|_| state == State::Cleared) {
+            let network = app.network;
+            let is_unrefunded =
+                move |bank: &Bank| find_refund_in(bank.past(), &network, key).is_none();
+            if !record_if(&app, Fact::Review(decided), is_unrefunded).await? {
+                let detail = "this dispute has refunded its payment, so it can only be confirmed";
+                return Err(Problem::conflict(detail).with_code(ErrorCode::Returned));
+            }
+            refresh_limits(&app, account).await?;
+        } else {
+            journal(&app, account, decided).await?;
+        }
     }
     let review = load(&app, &id).await?;
     match review.state {
         _ if review.state == state => respond(&app, review).await,
+        _ if review.matter != ReviewCause::Held => Err(Problem::conflict(
+            "another reviewer has just decided otherwise: read the review again",
+        )),
         State::Open => Err(Problem::unavailable("this payment is still held: try again")),
         State::Cleared => Err(Problem::conflict(
             "this payment has already been released: only the payee can refund it",

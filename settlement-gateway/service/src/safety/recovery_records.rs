@@ -39,10 +39,11 @@ use hundi_gateway_types::dto::kill_switches::{Group, PaymentFeature};
 use hundi_gateway_types::dto::staff::Role;
 use hundi_journal::account::CustomerId;
 use hundi_journal::account_refund::AccountRefund;
-use hundi_journal::bank::HandleError;
+use hundi_journal::bank::{Bank, HandleError};
 use hundi_journal::event::{Change, Event};
 use hundi_journal::fact::Fact as StoredFact;
 use hundi_journal::input::Input;
+use hundi_journal::operation::OperateError;
 use hundi_ledger::codec;
 
 /// The maximum number of credentials per record. Each takes up to 41 of the record's 1,024 bytes.
@@ -475,6 +476,23 @@ impl Fact {
 /// Appends a recovery record to the journal, and waits until the database reflects it.
 pub async fn record(app: &Service, fact: Fact) -> Result<(), Problem> {
     record_all(app, vec![fact]).await
+}
+
+/// Like [`record`], but appends nothing and returns false unless `is_allowed`. The check is atomic across
+/// gateways. The record is never deferred, so it must not change access.
+pub async fn record_if(
+    app: &Service,
+    fact: Fact,
+    is_allowed: impl FnOnce(&Bank) -> bool + Send + 'static,
+) -> Result<bool, Problem> {
+    let Some((_, stored)) = encode_all(app, vec![fact]).await?.pop() else { return Ok(false) };
+    match app.bank.handle_if(stored.id, is_allowed, vec![Input::Note(stored)]).await {
+        Err(AskBankError::Refused(HandleError::Operate(OperateError::Reference))) => {
+            return Ok(false);
+        }
+        noted => noted?,
+    }
+    catch_up(app).await.map(|()| true)
 }
 
 /// Like [`record`], for several records in one commit.

@@ -119,6 +119,10 @@ fn render(review: &Review) -> Result<String, Failure> {
             shown += &format!("  refunded {} {}\n", show(refund.amount_minor, currency), refund.id);
         }
     }
+    let is_upheld = (review.matter, review.status) == (ReviewCause::Dispute, State::Confirmed);
+    if is_upheld && review.refund.is_none() {
+        shown += "  refunded nothing: this dispute has moved no money\n";
+    }
     let why: Vec<&str> =
         review.rules.iter().map(|it| &*it.text).chain(review.note.as_deref()).collect();
     Ok(shown + &paragraph("  reason   ", &why.join("; ")) + &paragraph("  state    ", &state))

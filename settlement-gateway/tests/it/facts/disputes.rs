@@ -1,7 +1,7 @@
 //! After a restore, a dispute stays decided and its payment refunded.
 
 use super::{Site, text};
-use crate::command_line::{fails, json};
+use crate::command_line::{command, fails, json};
 use crate::disputes::{confirm, dispute};
 use crate::gateway::{balance, open};
 use serde_json::json;
@@ -20,6 +20,9 @@ fn disputes_refund_nothing_again_after_a_restore() {
     let late = dispute(&bank, &shops, &sale.id.to_string());
     for path in [&early, &late] {
         let id = path.split('/').nth(3).unwrap();
+        let said =
+            command(&site.dir(), &["risk", "confirm", id, "--refund", "0"]).output().unwrap();
+        assert!(String::from_utf8_lossy(&said.stdout).contains("refunded nothing"), "{said:?}");
         fails(&site.dir(), &["risk", "confirm", id, "--refund", "5.01"], 1, "only 5.00 INR");
         let review = json(&site.dir(), &["risk", "confirm", id, "--refund", "3"]);
         assert_eq!(review["refund"]["amount_minor"], 300);
