@@ -199,13 +199,11 @@ impl JournalSnapshot {
             }
             Change::CaseClosed { author } => of_device("review.closed", *author),
             Change::GrantIssued { grant, .. } => of_device("limit.granted", grant.author.key),
-            Change::Closed { author, .. } | Change::ClaimsEnded { author, .. }
-                if !event.transactions.is_empty() =>
-            {
-                of_device("limit.released", *author)
-            }
             change => {
                 let first = event.transactions.first()?;
+                if let Key::Release(author, ..) = first.key() {
+                    return of_device("limit.released", author.key);
+                }
                 let kind = match change {
                     Change::ClearingTaken { .. } => "clearing.taken",
                     Change::ClearingPaid { .. } => "clearing.paid",
