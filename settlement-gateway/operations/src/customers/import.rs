@@ -50,12 +50,12 @@ const BODY_BYTES_MAX: usize = 8 << 20;
 /// Few enough to leave the core and the rail's calls to customers.
 const CONCURRENT_ROWS: usize = 8;
 
-/// Lets one batch run at a time on this gateway. Holds what is known of all accounts, which only a
-/// rebuild changes.
+/// Lets one batch run at a time on this gateway. Holds the requirement that all accounts are known to
+/// meet, which only a rebuild changes.
 #[derive(Debug, Default)]
 struct Importing(Mutex<Required>);
 
-/// What every open account must have, so that a row cannot miss its member's.
+/// The identifier that every open account must have, so that a row cannot miss its member's.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 enum Required {
     #[default]

@@ -11,7 +11,7 @@ use hundi_journal::account::CustomerId;
 use hundi_node_runtime::village::VillageName;
 use hundi_service::pasted::quoted;
 
-/// What a row adds to a member's record.
+/// The details and village that a row adds to a member's record.
 pub(super) struct Changes {
     pub(super) details: Details,
     pub(super) village: Option<VillageName>,
@@ -22,7 +22,7 @@ pub(super) struct Changes {
 }
 
 impl Changes {
-    /// All that a row says, as for a new member.
+    /// Takes every value of a row, as for a new member.
     pub(super) fn new(read: &MemberValues, village: Option<VillageName>) -> Self {
         let details = Details {
             phone: read.phone.clone(),
