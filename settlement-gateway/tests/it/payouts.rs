@@ -281,6 +281,43 @@ fn members_imported_since_the_backup_are_paid_once() {
 }
 
 #[test]
+fn members_imported_by_phone_keep_their_accounts_after_a_rebuild() {
+    let parent = tempfile::tempdir().unwrap();
+    let [dir, operations, backup] =
+        ["bank", "operations", "backup"].map(|it| parent.path().join(it));
+    let (dir, backup) = (&dir, backup.to_str().unwrap());
+    init(dir);
+    hundi_kit::files::configure(dir, &format!("operations_file = {operations:?}")).unwrap();
+    let (process, bank) = (spawn(dir), connect(dir));
+    let from = &employer(&bank, 2_000);
+    json(dir, &["backup", backup]);
+
+    // Lata gets the phone number of an erased member, and Mina is not paid yet.
+    let erased = &accounts(dir, "name,phone\nUsha,9876543211\n")[0];
+    for action in ["close", "erase"] {
+        bank.ok(&format!("/v1/accounts/{erased}/{action}"), &json!({}));
+    }
+    let members = "name,phone\nAsha,9876543210\nLata,9876543211\nMina,9876543212\n";
+    let all = accounts(dir, members);
+    let wages = "phone,amount\n9876543210,100\n9876543211,200\n";
+    pay(dir, from, wages, &["--total", "300"], [0, 2, 0, 0]);
+    process.terminate().unwrap();
+    assert!(!String::from_utf8_lossy(&fs::read(&operations).unwrap()).contains("987654321"));
+
+    lose_and_rebuild(dir, backup);
+    let (_process, bank) = (spawn(dir), connect(dir));
+    json(dir, &["account", "rename", &all[0], "Asha"]);
+    json(dir, &["account", "rename", &all[1], "Lata"]);
+    // A later file adds a member number.
+    assert_eq!(accounts(dir, "member,name,phone\n1,Asha,9876543210\n"), all[..1]);
+    assert_eq!(accounts(dir, members), all);
+
+    pay(dir, from, &format!("{wages}9876543212,300\n"), &["--total", "600"], [0, 1, 2, 0]);
+    audited(&bank);
+    assert_eq!(Vec::from_iter(all.iter().map(|it| balance(&bank, it) / 100)), [100, 200, 300]);
+}
+
+#[test]
 fn kill_and_rebuild_pay_nobody_twice() {
     const COUNT: u64 = 1_200;
     let parent = tempfile::tempdir().unwrap();

@@ -24,7 +24,7 @@ use hundi_gateway_service::rbac::Principal;
 use hundi_gateway_service::safety::recovery_records::{Fact, record_all};
 use hundi_gateway_service::{Service, audit_log, random};
 use hundi_gateway_storage::db::member_imports::{KEYS, STAGES, Stage, Writes};
-use hundi_gateway_storage::db::member_numbers::{self, RecordedNumber};
+use hundi_gateway_storage::db::member_numbers::{self, RecordedNumber, RecordedPhone};
 use hundi_gateway_storage::db::{
     Invitation, InvitationId, customer_details, if_migrated, invitations, notes, recoveries,
 };
@@ -285,7 +285,8 @@ async fn name_new_members(app: &Service, plans: &[Plan], now: u64) -> Result<(),
     Err(Problem::conflict("another gateway is importing the same members: wait until it ends"))
 }
 
-/// Journals member numbers. New accounts share records, because a file may have 100,000.
+/// Journals the numbers that identify members. New accounts share records, because a file may have
+/// 100,000.
 async fn record_numbers(app: &Service, plans: &[Plan]) -> Result<(), Problem> {
     let (mut new, mut facts) = (Vec::new(), Vec::new());
     for plan in plans.iter().filter(|it| it.digest.is_some()) {
@@ -296,7 +297,9 @@ async fn record_numbers(app: &Service, plans: &[Plan]) -> Result<(), Problem> {
             facts.push(Fact::MemberNumber(number));
         }
     }
-    facts.extend(Fact::for_imported_members(&new));
+    let phone = |it: &Plan| Some(RecordedPhone { account: it.account.0, digest: it.phone_digest? });
+    let phones = Vec::from_iter(plans.iter().filter_map(phone));
+    facts.extend(Fact::for_imported_members(&new, &phones));
     record_all(app, facts).await
 }
 

@@ -1,5 +1,5 @@
-//! Hashes member numbers for the journal. They are short enough to guess, so the hash is keyed with
-//! the bank's sealing key, which every restore has.
+//! Hashes member numbers and phone numbers for the journal. They are short enough to guess, so the
+//! hash is keyed with the bank's sealing key, which every restore has.
 
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
@@ -33,7 +33,12 @@ impl Hasher {
 
     /// Hashes a number with the current key.
     pub(super) fn digest(&self, number: &str) -> Option<[u8; 16]> {
-        self.0.first().map(|it| digest(it, number))
+        self.digest_of_key(&member_key(number))
+    }
+
+    /// Like [`Self::digest`], for any of an import's deduplication keys.
+    pub(super) fn digest_of_key(&self, import_key: &str) -> Option<[u8; 16]> {
+        self.0.first().map(|it| digest(it, import_key))
     }
 
     /// Returns whether one of the bank's keys made `digest`.
@@ -47,8 +52,18 @@ impl Hasher {
         app: &Service,
         number: &str,
     ) -> Result<Option<CustomerId>, Problem> {
-        let digests = Vec::from_iter(self.0.iter().map(|it| digest(it, number)));
+        let digests = Vec::from_iter(self.0.iter().map(|it| digest(it, &member_key(number))));
         app.with_db(move |db| member_numbers::find(db, &digests)).await
+    }
+
+    /// Finds the account that was imported by a phone number's key according to the journal.
+    pub(super) async fn find_by_phone(
+        &self,
+        app: &Service,
+        import_key: &str,
+    ) -> Result<Option<CustomerId>, Problem> {
+        let digests = Vec::from_iter(self.0.iter().map(|it| digest(it, import_key)));
+        app.with_db(move |db| member_numbers::find_by_phone(db, &digests)).await
     }
 
     /// Fails if a rebuild has left `number` with another customer, whom only the journal links to it.
@@ -92,7 +107,7 @@ impl Hasher {
     }
 }
 
-fn digest((key, secret): &(SealingKey, Shared), number: &str) -> [u8; 16] {
-    let hash = secret.derive("hundi 2027 member number", member_key(number).as_bytes());
+fn digest((key, secret): &(SealingKey, Shared), import_key: &str) -> [u8; 16] {
+    let hash = secret.derive("hundi 2027 member number", import_key.as_bytes());
     std::array::from_fn(|at| if at < KEY_ID_BYTES { key.0[at] } else { hash[at] })
 }

@@ -18,7 +18,7 @@ use hundi_gateway_storage::db::core_links::CoreLink;
 use hundi_gateway_storage::db::delegate_keys::DelegateKey;
 use hundi_gateway_storage::db::limit_decisions::LimitDecision;
 use hundi_gateway_storage::db::mandate_log;
-use hundi_gateway_storage::db::member_numbers::RecordedNumber;
+use hundi_gateway_storage::db::member_numbers::{RecordedNumber, RecordedPhone};
 use hundi_gateway_storage::db::orders::offline::Terminal;
 use hundi_gateway_storage::db::payments::RefundKey;
 use hundi_gateway_storage::db::projection::{OUTBOX, VERSIONS, set_version_stmts};
@@ -51,7 +51,7 @@ const REVOKED_MAX: usize = 24;
 /// The maximum number of offline tokens per recovery record. Each takes up to 106 of the record's
 /// 1,024 bytes.
 const TOKENS_MAX: usize = 9;
-/// The maximum number of member numbers per record. Each takes 33 of the record's 1,024 bytes.
+/// The maximum number of imported members per record. Each takes up to 33 of its 1,024 bytes.
 const MEMBERS_MAX: usize = 30;
 
 /// A recovery record: a database change that is also stored in the journal, to survive a restore. A
@@ -268,6 +268,10 @@ pub enum Fact {
     },
     /// An existing account's member number was set, removed or erased.
     MemberNumber(RecordedNumber),
+    /// An import has opened accounts for members whom it knew only by these phone numbers.
+    MembersImportedByPhone {
+        phones: Vec<RecordedPhone>,
+    },
 }
 
 /// The assignment of an account to a customer login.
@@ -300,13 +304,13 @@ impl Fact {
             .collect()
     }
 
-    /// Builds the recovery records for new accounts' member numbers, split so that each record fits
-    /// in 1,024 bytes.
-    pub fn for_imported_members(numbers: &[RecordedNumber]) -> Vec<Self> {
-        numbers
-            .chunks(MEMBERS_MAX)
-            .map(|it| Self::MembersImported { numbers: it.to_vec() })
-            .collect()
+    /// Builds the recovery records for new accounts' member numbers and phone numbers, split so that
+    /// each record fits in 1,024 bytes.
+    pub fn for_imported_members(numbers: &[RecordedNumber], phones: &[RecordedPhone]) -> Vec<Self> {
+        let by_number = |it: &[RecordedNumber]| Self::MembersImported { numbers: it.to_vec() };
+        let by_phone = |it: &[RecordedPhone]| Self::MembersImportedByPhone { phones: it.to_vec() };
+        let numbered = numbers.chunks(MEMBERS_MAX).map(by_number);
+        numbered.chain(phones.chunks(MEMBERS_MAX).map(by_phone)).collect()
     }
 
     /// Returns a key for the setting that this record overwrites, such as one account's pause, if
@@ -372,6 +376,7 @@ impl Fact {
             | Self::Replacement(_)
             | Self::SaleRefund(_)
             | Self::MembersImported { .. }
+            | Self::MembersImportedByPhone { .. }
             | Self::RefundKey(_) => return None,
         };
         Some([name.as_bytes(), b":", &id].concat())
@@ -440,6 +445,7 @@ impl Fact {
             | Self::Complaint(_)
             | Self::SaleRefund(_)
             | Self::MembersImported { .. }
+            | Self::MembersImportedByPhone { .. }
             | Self::External(_) => false,
         }
     }

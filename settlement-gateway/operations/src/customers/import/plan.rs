@@ -50,6 +50,8 @@ pub(super) struct Plan {
     pub(super) restores_stage: bool,
     /// The digest of a member number that the journal may lack.
     pub(super) digest: Option<[u8; 16]>,
+    /// Likewise of the phone number of a new member who has no other number.
+    pub(super) phone_digest: Option<[u8; 16]>,
     pub(super) read: MemberValues,
     pub(super) changes: Changes,
     /// The member's deduplication keys.
@@ -115,8 +117,13 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
     };
     let (savings_key, member_key) = (key(app, savings_key).await?, key(app, member).await?);
     let mut phone_key = key(app, phone.as_ref().map(|it| format!("phone {it}"))).await?;
-    let [by_savings, by_member, mut by_phone] =
+    let [by_savings, by_member, by_phone] =
         [&savings_key, &member_key, &phone_key].map(|it| it.as_ref().and_then(|it| it.account));
+    let recovered_by_phone = match &phone_key {
+        Some(it) if by_phone.is_none() => context.hasher.find_by_phone(app, &it.text).await?,
+        _ => None,
+    };
+    let mut by_phone = by_phone.or(recovered_by_phone);
     if savings_key.is_some() || member_key.is_some() {
         // Families share a phone. It still finds a member whom an earlier file knew only by it.
         phone_key = None;
@@ -142,6 +149,9 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
         )));
     }
 
+    let is_number_recovered = recovered.is_some();
+    let recovered = recovered.or(recovered_by_phone.filter(|it| Some(*it) == known));
+
     // A rebuild leaves out an account that was never used. It is opened again under the same ID.
     let known = match recovered {
         Some(account) if !is_stored(app, account).await? => None,
@@ -153,6 +163,7 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
         Some(account) => {
             let is_proved = owner.or(by_savings) == known;
             let mut row = existing(app, account, None).await?;
+            // A phone number restores no name, because the row may be a relative's.
             restores_name = by_member == known && is_placeholder(&account, &row.name);
             if restores_name {
                 row.name.clone_from(&name);
@@ -197,9 +208,11 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
     }
     // A number that the member's record does not show must not lead to her either.
     let member_key = member_key.filter(|it| it.account.is_some() || !changes.has_other_number);
-    let is_unrecorded =
-        recovered.is_none() && member_key.as_ref().is_some_and(|it| is_new || it.account.is_none());
+    let is_unrecorded = !is_number_recovered
+        && member_key.as_ref().is_some_and(|it| is_new || it.account.is_none());
     let digest = if is_unrecorded { context.hasher.digest(&read.member) } else { None };
+    let new_phone = phone_key.as_ref().filter(|_| is_new && recovered.is_none());
+    let phone_digest = new_phone.and_then(|it| context.hasher.digest_of_key(&it.text));
     let link = savings.filter(|_| owner != Some(account));
     if let Some(savings) = &link {
         links::check(app, (account, row.currency), savings).await?;
@@ -228,6 +241,7 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
         restores_name,
         restores_stage,
         digest,
+        phone_digest,
         read,
         changes,
         new_keys: new_keys.collect(),

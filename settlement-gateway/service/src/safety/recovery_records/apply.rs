@@ -81,6 +81,7 @@ impl Fact {
             | Self::Agent(_)
             | Self::MembersImported { .. }
             | Self::MemberNumber(_)
+            | Self::MembersImportedByPhone { .. }
             | Self::Toggled { .. } => false,
         }
     }
@@ -151,6 +152,10 @@ impl Fact {
                 numbers.iter().map(|it| it.insert_stmt()).collect::<Result<_, _>>()?
             }
             Self::MemberNumber(ref number) => number.replace_stmts()?,
+            Self::MembersImportedByPhone { ref phones } => {
+                let each = phones.iter().map(|it| it.store_stmts(db));
+                each.collect::<Result<Vec<_>, _>>()?.concat()
+            }
             Self::Complaint(ref outline) => outline.restore_stmts(db)?,
             Self::Review(ref outline) => outline.store_stmts(db)?,
             Self::CoreLink(ref link) => link.store_stmts()?,
