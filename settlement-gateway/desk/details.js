@@ -20,7 +20,7 @@ export const useDetails = (account) => useData(at(["accounts", account, "details
 const languageName = (tag) => (has(`language-${tag}`) ? say(`language-${tag}`) : tag);
 
 /** When each device joined with its owner's consent to offline payments. */
-const consents = (owner, all) => all?.map(({ device, created_at: time, language }) => html`<div key=${device}><${Moment} at=${time} />, <a href=${to(["devices", device])}>${deviceName(device, owner)}</a>, ${languageName(language)}</div>`)
+const consents = (owner, all) => all?.map(({ device, created_at: time, language }) => html`<div key=${device}><${Moment} at=${time} />, <a href=${to(["devices", device])}>${deviceName(device, owner)}</a>${language && `, ${languageName(language)}`}</div>`)
   ?? html`<span class="soft">${say("not-known")}</span>`;
 
 /** Only what was changed is sent: a colleague may have changed the rest. */

@@ -129,7 +129,7 @@ fn transfer(bank: &Api, from: &str, to: &str, minor: u64) {
 }
 
 /// Joins with an invitation, and returns the response's status.
-fn join(bank: &Api, people: &Api, (link, seed): (&Value, u8), query: &str) -> u16 {
+pub fn join(bank: &Api, people: &Api, (link, seed): (&Value, u8), query: &str) -> u16 {
     let (secret, phone) = (text(&link["url"]).split_once("#join=").unwrap().1, device(bank, seed));
     let joining = JoiningDevice {
         network: text(&bank.read("/v1/status")["network"]).parse().unwrap(),

@@ -19,6 +19,7 @@ use hundi_gateway_storage::db::delegate_keys::DelegateKey;
 use hundi_gateway_storage::db::limit_decisions::LimitDecision;
 use hundi_gateway_storage::db::mandate_log;
 use hundi_gateway_storage::db::member_numbers::{RecordedNumber, RecordedPhone};
+use hundi_gateway_storage::db::offline_consents::RecordedConsent;
 use hundi_gateway_storage::db::orders::offline::Terminal;
 use hundi_gateway_storage::db::payments::RefundKey;
 use hundi_gateway_storage::db::projection::{OUTBOX, VERSIONS, set_version_stmts};
@@ -272,6 +273,8 @@ pub enum Fact {
     MembersImportedByPhone {
         phones: Vec<RecordedPhone>,
     },
+    /// A device has joined with its owner's consent to offline payments.
+    OfflineConsent(RecordedConsent),
 }
 
 /// The assignment of an account to a customer login.
@@ -377,6 +380,7 @@ impl Fact {
             | Self::SaleRefund(_)
             | Self::MembersImported { .. }
             | Self::MembersImportedByPhone { .. }
+            | Self::OfflineConsent(_)
             | Self::RefundKey(_) => return None,
         };
         Some([name.as_bytes(), b":", &id].concat())
@@ -446,6 +450,7 @@ impl Fact {
             | Self::SaleRefund(_)
             | Self::MembersImported { .. }
             | Self::MembersImportedByPhone { .. }
+            | Self::OfflineConsent(_)
             | Self::External(_) => false,
         }
     }

@@ -18,10 +18,11 @@ use hundi_gateway_payments::offline::grants;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::input::{Body, QueryResult, query_params};
 use hundi_gateway_service::parse;
-use hundi_gateway_storage::db::{Device, Guest, InvitationId, created, offline_consents};
+use hundi_gateway_service::safety::recovery_records::Fact;
+use hundi_gateway_storage::db::offline_consents::RecordedConsent;
+use hundi_gateway_storage::db::{Device, Guest, InvitationId, created};
 use hundi_gateway_storage::journal::AccountRow;
 use hundi_gateway_types::base::error_code::ErrorCode;
-use hundi_gateway_types::dto::customer_details::OfflineConsent;
 use hundi_journal::input::Input;
 use hundi_ledger::id::{AuthorId, SealingKey, Signature};
 use hundi_ledger::join::JoiningDevice;
@@ -103,14 +104,14 @@ pub(super) async fn join(
         if is_new {
             created::name_account(db, customer, row, joined)?;
         }
-        if let Some(language) = consent {
-            let consent =
-                OfflineConsent { device: author.to_string(), created_at: joined, language };
-            offline_consents::record(db, (customer, author.key), consent)?;
-        }
-        db.note_device(&author.key, &device)
+        db.note_device(&author.key, &device)?;
+        let given = RecordedConsent { account: customer, device: author, created_at: joined };
+        consent.map(|language| given.store(db, language)).transpose()
     });
-    write.await?;
+    if let Some(consent) = write.await? {
+        let fact = Fact::OfflineConsent(consent).encode(consent.record_id(), app.clock.micros());
+        inputs.push(Input::Note(fact));
+    }
     app.bank.handle(inputs).await?;
     if let Some(code) = recovery_code {
         recovery_codes::complete(app, code, &stored, author).await?;

@@ -151,7 +151,7 @@ pub struct OfflineConsent {
     pub device: String,
     /// When the bank received the consent, in Unix seconds.
     pub created_at: u64,
-    /// The language in which the device showed the terms, such as `hi`.
+    /// The language in which the device showed the terms, such as `hi`. Empty if a rebuild has lost it.
     pub language: String,
 }
 

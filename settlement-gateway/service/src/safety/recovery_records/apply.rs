@@ -82,6 +82,7 @@ impl Fact {
             | Self::MembersImported { .. }
             | Self::MemberNumber(_)
             | Self::MembersImportedByPhone { .. }
+            | Self::OfflineConsent(_)
             | Self::Toggled { .. } => false,
         }
     }
@@ -156,6 +157,7 @@ impl Fact {
                 let each = phones.iter().map(|it| it.store_stmts(db));
                 each.collect::<Result<Vec<_>, _>>()?.concat()
             }
+            Self::OfflineConsent(consent) => Vec::from_iter(consent.restore_stmt(db)?),
             Self::Complaint(ref outline) => outline.restore_stmts(db)?,
             Self::Review(ref outline) => outline.store_stmts(db)?,
             Self::CoreLink(ref link) => link.store_stmts()?,
