@@ -15,7 +15,7 @@ import { money, number, say } from "/desk/words.js";
 /**
  * @import { Column, Place } from "/desk/rails/state.js"
  * @typedef {Record<string, number>} Numbers
- * @typedef {{ volumes: Numbers, losses: Numbers, exposure: Numbers }} Amounts
+ * @typedef {{ volumes: Numbers, recovered?: Numbers, losses: Numbers, exposure: Numbers }} Amounts
  * @typedef {{ month: string, time_zone: string, status: string, is_incomplete: boolean, currencies: Record<string, Amounts>, rejected: number,
  *   complaints: Numbers }} Report
  * @typedef {{ id: string, count?: string, sum?: string }} Row
@@ -37,11 +37,13 @@ function Section({ title, rows, foot }) {
 }
 
 /** @param {{ currency: string, amounts: Amounts }} props */
-function Currency({ currency, amounts: { volumes, losses, exposure } }) {
+function Currency({ currency, amounts: { volumes, recovered, losses, exposure } }) {
   /** @param {Numbers} of @param {string} id */
   const row = (of, id) => ({ id, sum: money(of[`${id}_minor`] ?? 0, currency) });
-  const counted = VOLUMES.map(([id, count]) => ({ ...row(volumes, id), count: count && number(volumes[count]) }));
-  return html`<${Section} title=${say("monthly-volumes", { currency })} rows=${counted} />
+  /** @param {Numbers} of */
+  const counted = (of) => VOLUMES.map(([id, count]) => ({ ...row(of, id), count: count && number(of[count]) }));
+  return html`<${Section} title=${say("monthly-volumes", { currency })} rows=${counted(volumes)} />
+    ${recovered && html`<${Section} title=${say("monthly-recovered", { currency })} rows=${counted(recovered)} />`}
     <${Section} title=${say("monthly-losses", { currency })} rows=${LOSSES.map((id) => row(losses, id))} foot=${row(losses, "total")} />
     <${Section} title=${say("monthly-exposure", { currency })} rows=${EXPOSURE.map((id) => row(exposure, id))} />`;
 }

@@ -6,6 +6,7 @@ mod aliases;
 mod complaints;
 mod disputes;
 mod issuers;
+mod monthly_report;
 mod offline_consents;
 mod offline_orders;
 mod orders;

@@ -41,8 +41,12 @@ pub enum MonthStatus {
 /// A month's amounts in one currency.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
 pub struct MonthAmounts {
-    /// The sum of the month's daily totals.
+    /// The sum of the month's daily totals, and of the recovered transactions that they lack.
     pub volumes: Figures,
+    /// Transactions that were recovered in the month, but are not in `volumes`, because an earlier
+    /// month or a closed day may have counted them. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recovered: Option<Figures>,
     /// What the bank lost in the month.
     pub losses: MonthLosses,
     /// What was at risk at the month's end.
@@ -118,8 +122,8 @@ pub struct ReportLine<'a> {
 }
 
 impl MonthAmounts {
-    fn lines<'a>(&self, currency: &'a str) -> [ReportLine<'a>; 19] {
-        let Self { volumes, losses, exposure } = self;
+    fn lines<'a>(&self, currency: &'a str) -> Vec<ReportLine<'a>> {
+        let Self { volumes, recovered, losses, exposure } = self;
         let line = |section, item, minor| ReportLine {
             section,
             currency: Some(currency),
@@ -127,17 +131,25 @@ impl MonthAmounts {
             count: None,
             minor: Some(minor),
         };
-        let volume = |item, count, minor: u64| ReportLine {
-            count,
-            ..line("Volumes", item, minor.try_into().unwrap_or(i64::MAX))
+        let figures = |section: &'static str, of: Figures| {
+            let volume = |item, count, minor: u64| ReportLine {
+                count,
+                ..line(section, item, minor.try_into().unwrap_or(i64::MAX))
+            };
+            [
+                volume("Offline payments", Some(of.payments), of.paid_minor),
+                volume("Online payments", Some(of.transfers), of.transferred_minor),
+                volume("Refunds", Some(of.refunds), of.refunded_minor),
+                volume("Deposits", None, of.in_minor),
+                volume("Withdrawals", None, of.out_minor),
+                line(section, "Corrections of earlier days' cash", of.corrected_minor),
+            ]
         };
-        [
-            volume("Offline payments", Some(volumes.payments), volumes.paid_minor),
-            volume("Online payments", Some(volumes.transfers), volumes.transferred_minor),
-            volume("Refunds", Some(volumes.refunds), volumes.refunded_minor),
-            volume("Deposits", None, volumes.in_minor),
-            volume("Withdrawals", None, volumes.out_minor),
-            line("Volumes", "Corrections of earlier days' cash", volumes.corrected_minor),
+        let mut all = Vec::from(figures("Volumes", *volumes));
+        if let Some(recovered) = *recovered {
+            all.extend(figures("Recovered after data loss and not in the volumes", recovered));
+        }
+        all.extend([
             line("Losses", "Offline sales and advances written off", losses.written_off_minor),
             line("Losses", "Reimbursed for lost or stolen phones", losses.reimbursed_minor),
             line("Losses", "External payments written off", losses.external_minor),
@@ -151,7 +163,8 @@ impl MonthAmounts {
             line("Exposure", "Owed by other banks", exposure.due_from_banks_minor),
             line("Exposure", "Guarantee pool", exposure.pool_minor),
             line("Exposure", "Worst case of cover today", exposure.worst_case_today_minor),
-        ]
+        ]);
+        all
     }
 }
 
@@ -184,5 +197,19 @@ impl MonthlyReport {
         let lost = "Some of this month's books were lost: volumes and losses may be too low";
         let running = (self.status == MonthStatus::Running).then_some(running);
         running.into_iter().chain(self.is_incomplete.then_some(lost))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn recovered_transactions_of_an_uncertain_month_get_their_own_section() {
+        let recovered = Some(Figures { payments: 2, paid_minor: 700, ..Figures::default() });
+        let lines = MonthAmounts { recovered, ..MonthAmounts::default() }.lines("INR");
+        let paid = lines.iter().filter(|it| it.item == "Offline payments");
+        let paid = Vec::from_iter(paid.map(|it| (it.section == "Volumes", it.count, it.minor)));
+        assert_eq!(paid, [(true, Some(0), Some(0)), (false, Some(2), Some(700))]);
     }
 }

@@ -62,10 +62,20 @@ async fn load(app: &Arc<Service>, month: &str) -> Result<MonthlyReport, Problem>
     recovered.check_no_gap(span.end.saturating_sub(1), &zone)?;
     let is_incomplete = recovered.has_gap_in(&span);
 
-    let mut currencies = read_books(app, span.clone(), recovered).await?;
     let days = load_days(app, &zone, month.from, month.to.min(today)).await?;
+    let closings = Vec::from_iter(days.iter().filter_map(|day| day.closed));
+    let counts_recovered = recovered.is_uncounted_since(span.start, &closings);
+    let mut currencies = read_books(app, span.clone(), recovered).await?;
     for (currency, figures) in days.iter().flat_map(|day| &day.currencies) {
         add_day(&mut currencies.entry(currency.clone()).or_default().volumes, figures);
+    }
+    for (currency, figures) in days.iter().flat_map(|day| &day.recovered) {
+        let amounts = currencies.entry(currency.clone()).or_default();
+        if counts_recovered {
+            add_day(&mut amounts.volumes, figures);
+        } else if *figures != Figures::default() {
+            add_day(amounts.recovered.get_or_insert_default(), figures);
+        }
     }
     for till in app.with_db(tills::all_closed).await? {
         for (_, _, gained) in differences(&till).into_iter().filter(|it| span.contains(&it.0)) {

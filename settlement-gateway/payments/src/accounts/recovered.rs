@@ -94,6 +94,14 @@ impl RecoveryHistory {
         self.times.iter().any(|it| it.since < span.end && span.start <= it.resumed_at)
     }
 
+    /// Returns whether all recovered transactions were first posted at `start` or later, and are
+    /// missing from the totals of the days that were closed at the times `closings`.
+    pub fn is_uncounted_since(&self, start: u64, closings: &[u64]) -> bool {
+        self.times.iter().all(|it| {
+            start <= it.since && !closings.iter().any(|at| (it.since..=it.resumed_at).contains(at))
+        })
+    }
+
     /// Fails if `at` falls in a period of data loss, for which balances would be wrong.
     pub fn check_no_gap(&self, at: u64, zone: &Zone) -> Result<(), Problem> {
         let Some(resumed_at) = self.gap_end(at) else { return Ok(()) };
@@ -126,6 +134,9 @@ mod tests {
             [4, 5, 8, 9].map(|event| recovered.is_rebuilt(event)),
             [false, true, true, false]
         );
+        assert!(recovered.is_uncounted_since(noon - day, &[noon - 1, noon + 3 * day]));
+        assert!(!recovered.is_uncounted_since(noon + 1, &[]), "some are an earlier month's");
+        assert!(!recovered.is_uncounted_since(noon - day, &[noon + day]), "a closed day has some");
         assert!(recovered.is_resubmitted(9, (&device, 2)));
         assert!(
             !recovered.is_resubmitted(9, (&device, 3))
