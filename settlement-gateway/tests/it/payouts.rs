@@ -231,6 +231,24 @@ fn expired_draft_pays_nothing() {
     });
 }
 
+#[test]
+fn tellers_first_phone_number_routes_no_wages_until_approved() {
+    at_a_directory(|dir, bank, _| {
+        let from = &employer(bank, 1_000);
+        let opened = bank.ok("/v1/accounts", &json!({ "name": "Asha", "currency": "INR" }));
+        let (account, phone) = (text(&opened["account"]), json!({ "phone": "98765 43210" }));
+        let path = format!("/v1/accounts/{account}/details");
+        let asked = deed(&member(bank, "tara", "teller"), &path, phone, "Her first phone");
+        assert_eq!(asked["status"], "waits");
+        let wages = "phone,amount\n9876543210,100\n";
+        pay(dir, from, wages, &["--total", "100"], [0, 0, 0, 1]);
+
+        assert_eq!(agree(&member(bank, "rita", "reviewer"), &asked).1["status"], "done");
+        pay(dir, from, wages, &["--total", "100"], [0, 1, 0, 0]);
+        assert_eq!(balance(bank, account), 10_000);
+    });
+}
+
 fn lose_and_rebuild(dir: &Path, backup: &str) {
     ["journal", "store"].iter().for_each(|it| fs::remove_dir_all(dir.join(it)).unwrap());
     for end in ["", "-wal", "-shm"] {

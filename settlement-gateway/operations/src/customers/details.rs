@@ -88,9 +88,8 @@ async fn update_details(
     show(&app, account).await
 }
 
-/// Approval policy for customer details. Changing the phone number or e-mail address needs a
-/// reviewer if it is already set or the customer has a login, because the bank uses these to
-/// contact the customer and to route payments. So does any member number, by which wages are paid.
+/// Approval policy for customer details. Any phone number or member number needs a reviewer, because
+/// payouts are routed by them. So does an e-mail address if one is set or the customer has a login.
 async fn approval_policy(
     app: &Service,
     principal: &Principal,
@@ -101,12 +100,10 @@ async fn approval_policy(
     let lookup = app.with_db(move |db| {
         Ok((customer_details::for_account(db, &account)?, customer_details::login(db, &account)?))
     });
-    let (Details { phone, email, .. }, login) = lookup.await?;
-    let changes = |name: &str, current: &str| {
-        body[name].is_string() && (login.is_some() || !current.is_empty())
-    };
+    let (Details { email, .. }, login) = lookup.await?;
+    let changes_email = body["email"].is_string() && (login.is_some() || !email.is_empty());
     let routes_money =
-        changes("phone", &phone) || changes("email", &email) || body["member_number"].is_string();
+        changes_email || body["phone"].is_string() || body["member_number"].is_string();
     Ok((principal.role() < Reviewer && routes_money).then_some(ApprovalReason::Role))
 }
 

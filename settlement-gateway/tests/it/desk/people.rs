@@ -34,7 +34,8 @@ fn customers_with_same_name_are_distinguished_merged_and_erased() {
         let details = |account: &str| format!("/v1/accounts/{account}/details");
         let set = |account: &str, body: Value| deed(&sita, &details(account), body, "Lakshmi Devi said so");
         set(&b, json!({ "address": "Old Market,\nRampur", "born": "12.03.1980", "document": "Voter ID XK 771" }));
-        assert_eq!(set(&c, json!({ "phone": "098765 55555", "main_number": "CIF-0042" }))["status"], "done");
+        let numbers = set(&c, json!({ "phone": "098765 55555", "main_number": "CIF-0042" }));
+        assert_eq!(agree(&ravi, &numbers).1["status"], "done");
         // The bank uses the phone number for call-backs, so changing it needs a reviewer.
         let waits = set(&c, json!({ "phone": "98765 55556" }));
         assert_eq!(agree(&member(bank, "gita", "support"), &waits).1["code"], "role");
