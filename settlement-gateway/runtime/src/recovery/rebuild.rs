@@ -501,6 +501,7 @@ pub fn restore_database(home: &Home, settings: &Settings, file: &Path) -> Result
     let from = from.map_err(|error| RebuildError::Backup(file.to_path_buf(), error))?;
     let copied = db::complaints::forget_outlines(&*target.db)
         .and_then(|()| db::risk::forget_outlines(&*target.db))
+        .and_then(|()| db::offline_consents::forget_outlines(&*target.db))
         .and_then(|()| db::copy(&from, &*target.db, bank.authors().keys().copied()));
     // The backup may contain credentials revoked since. Have the journal's revocations reapplied,
     // even if the copy failed partway.

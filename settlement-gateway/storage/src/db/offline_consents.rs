@@ -50,6 +50,13 @@ impl RecordedConsent {
     }
 }
 
+/// Deletes the consents whose language is lost, so that a backup's rows can take their place. The
+/// journal brings back the others.
+pub fn forget_outlines(db: &dyn Database) -> Result<(), StoreError> {
+    let mut lost = CONSENTS.rest(db, &[])?.into_iter().filter(|(_, it)| it.language.is_empty());
+    lost.try_for_each(|(device, _)| CONSENTS.forget(db, &device))
+}
+
 /// Lists the consents of an account's owner, oldest first.
 pub fn of_owner(db: &dyn Database, of: &CustomerId) -> Result<Vec<OfflineConsent>, StoreError> {
     let mut all = Vec::new();
