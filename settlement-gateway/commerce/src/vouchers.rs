@@ -37,7 +37,7 @@ use hundi_journal::account::CustomerId;
 use hundi_journal::hold::{Actor, Ending, EscrowId, Hold, HoldTerms, VOUCHERS_MAX};
 use hundi_journal::input::{Operation, OperationKind};
 use hundi_ledger::id::{AuthorId, BankNumber, PublicKey};
-use hundi_service::money::plain_digit;
+use hundi_service::money::{plain_digit, show as show_amount};
 use hundi_statement::Language;
 use jiff::ToSpan;
 use serde::Deserialize;
@@ -155,6 +155,13 @@ async fn post_sheet(call: &Call, reference: [u8; 16], body: &IssueSheet) -> Resu
     if !(1..=VOUCHERS_MAX).contains(&body.count) || body.each_minor == 0 {
         return Err(Problem::input(format!(
             "a sheet must have 1 to {VOUCHERS_MAX} vouchers, each with an amount above zero"
+        )));
+    }
+    let most = app.state.limits.of(row.currency).staff_voucher_max(row.currency).minor();
+    if body.each_minor > most {
+        return Err(Problem::input(format!(
+            "a voucher can be worth {} at most, the bank's maximum for an offline payment: issue more vouchers of a smaller amount",
+            show_amount(most, row.currency)
         )));
     }
     let made = holds::start_time(app).await?;

@@ -205,6 +205,20 @@ fn limits_and_grants_obey_the_banks_maximums() {
 }
 
 #[test]
+fn staff_vouchers_obey_the_banks_maximums() {
+    for limits in ["INR.offline_payment_max = 500", "INR.offline_limit_max = 500"] {
+        at_a_bank(limits, |bank, _| {
+            let (_, account) = open(bank, "Relief", 1, 900_000, 1);
+            let sheet = |each: u64| json!({ "account": account, "count": 10, "each_minor": each });
+            let (status, problem) = bank.post("/v1/vouchers", &sheet(50_001));
+            assert_eq!(status, 400);
+            assert!(problem["detail"].to_string().contains("500.00 INR at most"), "{problem}");
+            bank.ok("/v1/vouchers", &sheet(50_000));
+        });
+    }
+}
+
+#[test]
 fn omitted_ceiling_does_not_withdraw_cover() {
     at_a_bank("none", |bank, _| {
         let author = open(bank, "Sita", 1, 1, 1).0.author.to_string();

@@ -206,6 +206,14 @@ impl LimitTable {
     pub fn of(&self, currency: Currency) -> &Limits {
         self.own.get(&currency).unwrap_or(&self.shared)
     }
+
+    /// Returns `offline_payment_max` in minor units, for each currency that has one.
+    pub fn offline_payment_maximums(&self) -> BTreeMap<Currency, u64> {
+        let all = self.own.iter().filter_map(|(currency, limits)| {
+            Some((*currency, to_minor_units(limits.offline_max[0]?, *currency)))
+        });
+        all.collect()
+    }
 }
 
 /// The limits of one currency. Amounts are in major units unless named otherwise.
@@ -262,6 +270,12 @@ impl Limits {
     /// Returns the most that an advance may raise a device's offline limit to, in a KYC tier.
     pub fn offline_total_max(&self, tier: u8, currency: Currency) -> Amount {
         at_most(self.payment_max(tier), currency).min(self.offline_limit_max(currency))
+    }
+
+    /// Returns the largest voucher that staff can issue. A voucher is spent whole, so it is both one
+    /// payment and one instrument's limit.
+    pub fn staff_voucher_max(&self, currency: Currency) -> Amount {
+        at_most(self.offline_max.into_iter().flatten().min(), currency)
     }
 
     /// Returns the minimum and maximum amount of a customer's voucher, in minor units.
