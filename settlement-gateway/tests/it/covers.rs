@@ -3,7 +3,8 @@
 use crate::client::Api;
 use crate::desk::{agree, deed, member};
 use crate::gateway::{DAY, Running, Setup, advance, audited, balance, device, init, open};
-use crate::gateway::{midday_zone, set_midday_zone};
+use crate::gateway::{midday_zone, set_midday_zone, until};
+use crate::monthly_report::this_month;
 use data_encoding::BASE64;
 use hundi_ledger::record::receipt::PayeeVerdict::Accepted;
 use hundi_people::{Made, Person};
@@ -201,6 +202,30 @@ fn limits_and_grants_obey_the_banks_maximums() {
         assert_eq!(shown["standing"]["in_force_minor"], 200_000);
         let reserved = bank.read(&format!("/v1/accounts/{account}"))["reserved_minor"].as_u64();
         assert!((Some(50_001)..=Some(200_000)).contains(&reserved), "{reserved:?}");
+    });
+}
+
+#[test]
+fn sale_above_the_maximum_is_paid_reviewed_and_counted_once() {
+    at_a_bank("INR.offline_payment_max = 500", |bank, _| {
+        let (mut asha, _) = open(bank, "Asha", 1, 200_000, 200_000);
+        let (mut binu, _) = open(bank, "Binu", 2, 200_000, 200_000);
+        let (ravi, his) = open(bank, "Ravi", 3, 1, 1);
+        let allowed = asha.pay(&ravi, 50_000);
+        let [first, second] = asha.pay_in_parts(&ravi, [30_000, 30_000]);
+        bank.submit(&[allowed.item, first.item, second.item]);
+        bank.submit(&[binu.pay(&ravi, 50_001).item]);
+        assert_eq!(balance(bank, &his), 160_001);
+        let open = until(bank, "/v1/reviews", |it| it["reviews"][1].is_object());
+        let mut amounts = [0, 1].map(|at| open["reviews"][at]["payment"]["amount_minor"].as_u64());
+        amounts.sort();
+        assert_eq!(amounts, [Some(50_001), Some(60_000)]);
+        assert_eq!(
+            open["reviews"][0]["rules"][0]["text"],
+            "above the bank's maximum of 500.00 INR"
+        );
+        let path = format!("/v1/monthly-reports/{}", this_month(bank)["month"].as_str().unwrap());
+        until(bank, &path, |it| it["over_maximum"] == 2);
     });
 }
 

@@ -22,6 +22,8 @@ pub struct MonthlyReport {
     pub currencies: BTreeMap<String, MonthAmounts>,
     /// The number of offline payments and refunds that were rejected, in all currencies.
     pub rejected: u64,
+    /// The number of offline payments above `offline_payment_max`, in all currencies.
+    pub over_maximum: u64,
     /// The complaints, in all currencies.
     pub complaints: MonthComplaints,
 }
@@ -174,6 +176,7 @@ impl MonthlyReport {
         let complaints = &self.complaints;
         let counts = [
             ("Rejections", "Offline payments and refunds", self.rejected),
+            ("Limit breaches", "Offline payments above the maximum", self.over_maximum),
             ("Complaints", "Open at the start", complaints.open_at_start),
             ("Complaints", "Received", complaints.received),
             ("Complaints", "Answered", complaints.answered),

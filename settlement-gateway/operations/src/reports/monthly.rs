@@ -12,7 +12,7 @@ use hundi_gateway_service::Service;
 use hundi_gateway_service::command::{Call, Command, NoParams, file, read};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::period::DateRange;
-use hundi_gateway_storage::db::{complaints, tills};
+use hundi_gateway_storage::db::{complaints, risk, tills};
 use hundi_gateway_types::base::chart;
 use hundi_gateway_types::base::general_ledger::GeneralLedger;
 use hundi_gateway_types::base::time_zone::Zone;
@@ -84,6 +84,7 @@ async fn load(app: &Arc<Service>, month: &str) -> Result<MonthlyReport, Problem>
             losses.total_minor = losses.total_minor.saturating_sub(gained);
         }
     }
+    let over_maximum = app.with_db(|db| risk::OVER_MAXIMUM.all(db)).await?;
     // In this order, a complaint that is being answered is not missed. Its later copy wins.
     let all = app.with_db(|db| Ok([complaints::waiting(db)?, complaints::answered(db)?].concat()));
     let all = BTreeMap::from_iter(all.await?.into_iter().map(|it| (it.id.clone(), it)));
@@ -99,6 +100,7 @@ async fn load(app: &Arc<Service>, month: &str) -> Result<MonthlyReport, Problem>
         is_incomplete,
         currencies,
         rejected: days.iter().map(|day| day.rejected).sum(),
+        over_maximum: over_maximum.iter().map(|at| u64::from(span.contains(at))).sum(),
         complaints: count_complaints(all.values(), &span, &zone, today),
     })
 }

@@ -1,5 +1,5 @@
-//! Transaction monitoring: a background job that checks offline payments against the fraud rules,
-//! and closes the reviews of held payments that expired without a decision.
+//! Transaction monitoring: a background job that checks offline payments against the fraud rules
+//! and the bank's maximum, and closes the reviews of held payments that expired without a decision.
 //!
 //! A rule never reverses a payment that the payee's phone has accepted. A match opens a review,
 //! which counts as a fraud flag until a reviewer clears it.
@@ -15,9 +15,13 @@ use hundi_gateway_storage::db::risk::{self, StoredRule};
 use hundi_gateway_types::dto::risk::{ReviewCause, ReviewedPayment, State};
 use hundi_journal::account::CustomerId;
 use hundi_journal::event::Change;
-use hundi_ledger::id::Hash;
+use hundi_journal::sale::Split;
+use hundi_journal::state::EntryContent;
+use hundi_ledger::id::{Hash, PublicKey, Serial};
+use hundi_ledger::money::Currency;
 use hundi_risk::life::{MONTH, PaymentSource};
-use hundi_risk::rules::{Attempt, HORIZON, judge};
+use hundi_risk::rules::{Attempt, HORIZON, Kind, RuleMatch, judge};
+use hundi_service::money::show;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -30,6 +34,18 @@ const EVENTS_MAX: u64 = 50_000;
 /// Maps an offline payment's ID to the number of the journal event in which the bank decrypted it.
 /// Only fraud rules enabled before that event apply to the payment.
 type Entries = BTreeMap<[u8; 32], u64>;
+
+/// An offline payment whose sale may exceed the bank's maximum.
+struct LargeSale {
+    entry: Hash,
+    payer: CustomerId,
+    device: PublicKey,
+    grant: Serial,
+    /// The sequence number of the sale's first part.
+    first: u32,
+    total_minor: u64,
+    arrived_at: u64,
+}
 
 pub fn job() -> Job {
     Job::with_state(
@@ -58,7 +74,7 @@ async fn close_expired_reviews(app: &Service) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Checks new offline payments against the fraud rules.
+/// Checks new offline payments against the fraud rules and the bank's maximum.
 ///
 /// `seen` is the last journal event scanned. It is persisted for restarts only when a scan finds
 /// payments.
@@ -66,7 +82,10 @@ async fn scan_offline_payments(app: &Service, seen: &mut Option<u64>) -> Result<
     let policy = Policy::current(app).await?;
     let on: Vec<StoredRule> =
         policy.enabled_rules().filter(|it| it.rule.rule.is_for_phones()).copied().collect();
-    let Some(first) = on.iter().map(|it| it.after).min() else { return Ok(()) };
+    let maximums = app.state.limits.offline_payment_maximums();
+    let (rules_after, lowest) =
+        (on.iter().map(|it| it.after).min(), maximums.values().min().copied());
+    let Some(first) = lowest.map(|_| 0).or(rules_after) else { return Ok(()) };
     let books = JournalSnapshot::capture(app).await?;
     let after = match *seen {
         Some(seen) => seen,
@@ -77,26 +96,48 @@ async fn scan_offline_payments(app: &Service, seen: &mut Option<u64>) -> Result<
     let last = books.past.last().min(after + EVENTS_MAX);
     let read = app.with_journal(move |journal| {
         let mut paid: BTreeMap<CustomerId, Entries> = BTreeMap::new();
+        let mut large = Vec::new();
         read_between(journal, (after, last), &mut |event| {
             let found = match &event.change {
-                Change::Paid { entry, header, .. } => Some((*entry, header.header.author)),
-                Change::EntryOpened { entry, .. } => books
+                Change::Paid { entry, header, opened, .. } => {
+                    Some((*entry, header.header.clone(), *opened))
+                }
+                Change::EntryOpened { entry, opened } => books
                     .past
                     .entry(&books.network, entry)
-                    .map(|it| (*entry, it.header.header.author)),
+                    .map(|it| (*entry, it.header.header, *opened)),
                 _ => None,
             };
-            if let Some((entry, payer)) =
-                found.and_then(|(entry, by)| Some((entry, books.owners.device_owner(&by.key)?)))
-            {
-                paid.entry(payer).or_default().insert(entry.0, event.number);
+            let Some((entry, header, opened)) = found else { return };
+            let Some(payer) = books.owners.device_owner(&header.author.key) else { return };
+            paid.entry(payer).or_default().insert(entry.0, event.number);
+            let (index, total) = match opened {
+                EntryContent::Payment { split: Split::Part(part), .. } => (part.index, part.total),
+                EntryContent::Payment { .. } => (0, header.amount),
+                EntryContent::Refund { .. } => return,
+            };
+            if lowest.is_some_and(|it| total.minor() > it) {
+                large.push(LargeSale {
+                    entry,
+                    payer,
+                    device: header.author.key,
+                    grant: header.serial,
+                    first: header.sequence().saturating_sub(index.into()),
+                    total_minor: total.minor(),
+                    arrived_at: event.at,
+                });
             }
         })?;
-        Ok(paid)
+        Ok((paid, large))
     });
-    let paid = read.await?;
+    let (paid, large) = read.await?;
+    for sale in large {
+        check_maximum(app, &maximums, sale).await?;
+    }
     for (account, entries) in &paid {
-        screen_account(app, &policy, &on, *account, entries).await?;
+        if rules_after.is_some_and(|after| entries.values().any(|event| *event > after)) {
+            screen_account(app, &policy, &on, *account, entries).await?;
+        }
     }
     if !paid.is_empty() {
         app.with_db(move |db| risk::set_screening_cursor(db, last)).await?;
@@ -105,8 +146,49 @@ async fn scan_offline_payments(app: &Service, seen: &mut Option<u64>) -> Result<
     Ok(())
 }
 
-/// Opens a review if one of the account's new offline payments matches a rule. An account has at
-/// most one such review open, since the reviewer sees all its payments.
+/// Records a sale above the bank's maximum, and opens a review. A grant from before the maximum was
+/// lowered still allows such a sale.
+async fn check_maximum(
+    app: &Service,
+    maximums: &BTreeMap<Currency, u64>,
+    sale: LargeSale,
+) -> Result<(), Problem> {
+    let LargeSale { entry, payer, device, grant, first, total_minor, arrived_at } = sale;
+    let terms = app.bank.ask(move |bank| {
+        let author = bank.authors().get(&device)?;
+        Some((author.currency, author.grants.get(&grant)?.grant.cap.minor()))
+    });
+    let Some((currency, cap)) = terms.await? else { return Ok(()) };
+    let Some(most) = maximums.get(&currency).copied().filter(|it| (cap..total_minor).contains(it))
+    else {
+        return Ok(());
+    };
+    let key = [&device.0[..], &first.to_be_bytes()].concat();
+    let known = key.clone();
+    if app.with_db(move |db| risk::OVER_MAXIMUM.get(db, &known)).await?.is_some() {
+        return Ok(());
+    }
+    if let Some(earlier) = closed_reviews(app, payer).await? {
+        let text = format!("above the bank's maximum of {}", show(most, currency));
+        let rules = vec![RuleMatch { rule: Kind::Amount, text }];
+        open_review(app, payer, &earlier, (entry.0, currency, total_minor), rules).await?;
+    }
+    app.with_db(move |db| risk::OVER_MAXIMUM.add(db, &key, Some(payer.0), arrived_at).map(drop))
+        .await
+}
+
+/// Lists the reviews of an account's offline payments, unless one is open. An account has at most one
+/// open, since the reviewer sees all its payments.
+async fn closed_reviews(
+    app: &Service,
+    account: CustomerId,
+) -> Result<Option<Vec<Review>>, Problem> {
+    let mut all = app.with_db(move |db| risk::score_reviews(db, Some(&account))).await?;
+    all.retain(|it| it.matter == ReviewCause::Phone);
+    Ok(all.iter().all(|it| it.state != State::Open).then_some(all))
+}
+
+/// Opens a review if one of the account's new offline payments matches a rule.
 async fn screen_account(
     app: &Service,
     policy: &Policy,
@@ -114,14 +196,8 @@ async fn screen_account(
     account: CustomerId,
     entries: &Entries,
 ) -> Result<(), Problem> {
-    let lookup = app
-        .with_db(move |db| Ok((db.account(&account)?, risk::score_reviews(db, Some(&account))?)));
-    let (Some(row), marks) = lookup.await? else { return Ok(()) };
-    let marks: Vec<Review> =
-        marks.into_iter().filter(|it| it.matter == ReviewCause::Phone).collect();
-    if marks.iter().any(|it| it.state == State::Open) {
-        return Ok(());
-    }
+    let Some(row) = app.with_db(move |db| db.account(&account)).await? else { return Ok(()) };
+    let Some(earlier) = closed_reviews(app, account).await? else { return Ok(()) };
     let account_history = history::load(app, account, row.currency, HORIZON + MONTH).await?;
     let limits = app.state.limits.of(row.currency);
     let found = account_history.before_each().find_map(|(before, payment)| {
@@ -139,13 +215,24 @@ async fn screen_account(
         Some((entry, payment.minor, judge(&rules, &attempt).1)).filter(|(.., met)| !met.is_empty())
     });
     let Some((entry, amount_minor, rules)) = found else { return Ok(()) };
+    open_review(app, account, &earlier, (entry, row.currency, amount_minor), rules).await
+}
+
+/// Opens a review of an offline payment, unless one of the `earlier` reviews was about it.
+async fn open_review(
+    app: &Service,
+    account: CustomerId,
+    earlier: &[Review],
+    (entry, currency, amount_minor): ([u8; 32], Currency, u64),
+    rules: Vec<RuleMatch>,
+) -> Result<(), Problem> {
     // Derive the review's ID from the payment's, so that gateways scanning the same journal do not
     // create duplicate reviews.
     let id = CustomerId(std::array::from_fn(|at| entry[at])).to_string();
-    if marks.iter().all(|it| it.id != id) {
+    if earlier.iter().all(|it| it.id != id) {
         let payment = ReviewedPayment {
             id: Hash(entry).to_string(),
-            currency: row.currency.code(),
+            currency: currency.code(),
             amount_minor,
             to: None,
             to_name: None,

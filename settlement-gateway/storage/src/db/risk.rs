@@ -275,6 +275,9 @@ pub fn set_screening_cursor(db: &dyn Database, event: u64) -> Result<(), StoreEr
     NUMBERS.update(db, (WATCHED, None), |_| event).map(drop)
 }
 
+/// When each offline sale above the bank's maximum arrived, keyed by its place in its payer's log.
+pub const OVER_MAXIMUM: Collection<u64> = Collection::of("sale over maximum");
+
 pub fn place(db: &dyn Database, shop: &CustomerId) -> Result<Option<Place>, StoreError> {
     PLACES.get(db, &shop.0)
 }
