@@ -101,6 +101,10 @@ groups:
         expr: increase(hundi_gateway_sms_failures_total[1h]) > 2
         labels: {severity: ticket}
         annotations: {summary: "{{ $labels.instance }}: the SMS provider refuses or does not confirm text messages"}
+      - alert: HundiTextAlertsUnconfirmed
+        expr: increase(hundi_gateway_text_alerts_unconfirmed_total[1h]) > 0 or (hundi_gateway_text_alerts_unconfirmed_total > 0 unless hundi_gateway_text_alerts_unconfirmed_total offset 1h)
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $labels.instance }}: customers may not have been told of some debits"}
       - alert: HundiGuaranteesUncovered
         expr: hundi_gateway_guarantee_exposure_minor > hundi_gateway_guarantee_pool_minor
         for: 5m

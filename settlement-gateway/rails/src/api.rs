@@ -129,6 +129,7 @@ impl Api {
             &body["message"],
             &body["error_message"],
             &error["message"],
+            &body["RestException"]["Message"],
             &body["content"]["errors"],
             &body["data"]["complete_message"],
         ];

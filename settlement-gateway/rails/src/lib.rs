@@ -16,7 +16,7 @@ mod json;
 pub mod proxy;
 mod secret;
 pub mod simulator;
-mod twilio;
+mod sms;
 mod vtpass;
 
 pub use account::{Balance, Movement, MovementKind, Record, Return, ReturnKind};
@@ -30,5 +30,5 @@ pub use fineract::{Fineract, FineractSettings};
 pub use flutterwave::Flutterwave;
 pub use http::{Endpoint, HttpClient};
 pub use secret::Secret;
-pub use twilio::Twilio;
+pub use sms::{SmsClient, SmsProvider};
 pub use vtpass::Vtpass;

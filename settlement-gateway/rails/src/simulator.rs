@@ -51,7 +51,7 @@ pub enum Provider {
     Vtpass,
     /// A bank's connector to an external scheme, for payments to merchants and bank accounts.
     Connector,
-    /// Text messages (SMS).
+    /// Text messages (SMS), also by Exotel's API.
     Twilio,
 }
 
@@ -116,6 +116,8 @@ pub enum AccountRefusal {
     ApprovalRequired,
     /// The reply is status 429.
     RateLimited,
+    /// The reply is status 503.
+    Unavailable,
 }
 
 /// The actual state of a simulated payment, whatever the simulator has reported.
@@ -266,6 +268,11 @@ impl Simulator {
     /// Twilio, the webhook is empty.
     pub fn webhook(&self, reference: &str, claimed: Status, is_authentic: bool) -> Webhook {
         self.shared.webhook(reference, claimed, is_authentic)
+    }
+
+    /// Lists the DLT template ID of each SMS that was sent by Exotel's API, oldest first.
+    pub fn template_ids(&self) -> Vec<String> {
+        self.shared.with_store(|it| it.template_ids.clone())
     }
 
     /// Lists each SMS as its recipient and text, oldest first. `GET /messages` serves the same as

@@ -266,9 +266,51 @@ fn refused_message_is_retried_and_unconfirmed_one_is_not() {
             Some(site.sms.messages()).filter(|it| it.len() >= 3)
         });
         assert_eq!(Vec::from_iter(texts.iter().map(|it| amount(&it.1))), ["2.00", "4.00", "1.00"]);
+        let mentions = Vec::from_iter(texts.iter().map(|it| it.1.contains("You may have missed")));
+        assert_eq!(mentions, [false, true, false]);
+        assert!(texts[1].1.ends_with("earlier debits of 5.00 INR."), "{texts:?}");
+        let metrics = String::from_utf8(bank.download("/metrics")).unwrap();
+        assert!(metrics.contains("hundi_gateway_text_alerts_unconfirmed_total 2\n"), "{metrics}");
         advance(bank, 2 * DAY);
         assert_eq!(site.amounts_so_far(bank, &hers).len(), 3);
         assert_eq!(calls.load(Ordering::SeqCst), 6);
+    });
+}
+
+#[test]
+fn message_waits_while_the_provider_answers_503() {
+    let site = Site::new();
+    site.setup(TextAlerts::Each).run(|bank, _| {
+        let (_, hers) = member(bank, "Asha", 1);
+        site.sms.set_refusal(Some(AccountRefusal::Unavailable));
+        withdraw(bank, &hers, 100);
+        until(bank, "/v1/rails", |it| it["sms_error"].to_string().contains("HTTP 503"));
+        site.sms.set_refusal(None);
+        advance(bank, DAY);
+        assert_eq!(site.amounts_so_far(bank, &hers), ["1.00"]);
+    });
+}
+
+#[test]
+fn alert_carries_the_dlt_template_id_of_its_language() {
+    let site = Site::new();
+    let setup = site.setup(TextAlerts::Each);
+    let (exotel, key) = (site.rails().replace("twilio", "exotel"), Simulator::API_KEY);
+    let dlt = "entity = '1', debit_en = '2', debit_hi = '3', debit_unconfirmed_en = '4', \
+               debit_unconfirmed_hi = '5', code_en = '6'";
+    let file = site.path("rails.toml");
+    fs::write(&file, format!("{exotel}api_key = '{key}'\ndlt = {{ {dlt} }}\n")).unwrap();
+    Setup { rails: Rails::read(&file).unwrap(), ..setup }.run(|bank, _| {
+        let (_, hers) = member(bank, "Asha", 1);
+        withdraw(bank, &hers, 100);
+        site.read_until("1.00 INR debited");
+        bank.ok(&details(&hers), &json!({ "language": "hi" }));
+        site.answer(&[Behaviour::LoseRequest]);
+        [200, 300, 400].into_iter().for_each(|it| withdraw(bank, &hers, it));
+        until(bank, "/v1/rails", |it| it["sms_error"].is_string() || site.sms.messages().len() > 1);
+        advance(bank, DAY);
+        site.read_until("4.00 रुपये कटे");
+        assert_eq!(site.sms.template_ids(), ["2", "5", "3"]);
     });
 }
 

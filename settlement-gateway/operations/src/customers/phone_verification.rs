@@ -144,7 +144,8 @@ async fn send_code(Call { app, by: me, .. }: Call) -> Result<PhoneVerification, 
     })?;
     let text = format!("{code} is your {} verification code. Never share it.", app.state.bank_name);
     let phone = holder.phone.as_str().to_owned();
-    let delivery = sms::send(&app, provider, (phone, text), Some(&code)).await;
+    let delivery =
+        sms::send(&app, provider, (phone, text, "code_en".to_owned()), Some(&code)).await;
     if delivery != Delivery::Accepted {
         // A message with an unknown outcome may be billed, so it counts towards `SEND_LIMITS`.
         let is_unsent = delivery != Delivery::Unknown;

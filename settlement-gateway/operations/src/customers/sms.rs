@@ -3,7 +3,7 @@
 use hundi_gateway_external::external::rails::ExternalState;
 use hundi_gateway_service::{Service, run_on_thread};
 use hundi_gateway_types::base::redact::redact;
-use hundi_rails::{CallError, Submitted, Twilio};
+use hundi_rails::{CallError, SmsClient, Submitted};
 use std::sync::Arc;
 
 /// How an attempt to send a text message ended.
@@ -17,23 +17,25 @@ pub(crate) enum Delivery {
     Unknown,
 }
 
-/// Sends `text`. `secret` is a part of it that must not reach the log.
+/// Sends `text`, which matches the DLT template named `template`. `secret` is a part of the text that
+/// must not reach the log.
 pub(crate) async fn send(
     app: &Service,
-    provider: Arc<Twilio>,
-    (phone, text): (String, String),
+    provider: Arc<SmsClient>,
+    (phone, text, template): (String, String, String),
     secret: Option<&str>,
 ) -> Delivery {
-    let (delivery, error) = match run_on_thread(move |_| provider.send_sms(&phone, &text)).await {
-        Ok(Ok(Submitted::Accepted | Submitted::Checkout(_))) => (Delivery::Accepted, None),
-        Ok(Ok(Submitted::Rejected(message))) if Twilio::is_account_problem(&message) => {
-            (Delivery::NotSent, Some(message))
-        }
-        Ok(Ok(Submitted::Rejected(message))) => (Delivery::Refused, Some(message)),
-        Ok(Err(error @ CallError::NotSent(_))) => (Delivery::NotSent, Some(error.to_string())),
-        Ok(Err(error)) => (Delivery::Unknown, Some(error.to_string())),
-        Err(problem) => (Delivery::Unknown, Some(problem.to_dto().detail)),
-    };
+    let (delivery, error) =
+        match run_on_thread(move |_| provider.send_sms(&phone, &text, &template)).await {
+            Ok(Ok(Submitted::Accepted | Submitted::Checkout(_))) => (Delivery::Accepted, None),
+            Ok(Ok(Submitted::Rejected(message))) if SmsClient::is_account_problem(&message) => {
+                (Delivery::NotSent, Some(message))
+            }
+            Ok(Ok(Submitted::Rejected(message))) => (Delivery::Refused, Some(message)),
+            Ok(Err(error @ CallError::NotSent(_))) => (Delivery::NotSent, Some(error.to_string())),
+            Ok(Err(error)) => (Delivery::Unknown, Some(error.to_string())),
+            Err(problem) => (Delivery::Unknown, Some(problem.to_dto().detail)),
+        };
     let error = error.map(|error| match secret {
         Some(secret) => redact(&error.replace(secret, "[code]"), ""),
         None => redact(&error, ""),

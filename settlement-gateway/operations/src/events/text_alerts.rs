@@ -3,7 +3,8 @@
 //!
 //! Every gateway follows the journal, queues its debits and sends what is due. The provider cannot
 //! recognise a repeated message, so a debit is claimed before it is sent, and an attempt with an
-//! unknown outcome is never repeated. A kill can lose one message, but doubles none.
+//! unknown outcome is never repeated: staff are told, and the account's next message states its total.
+//! A kill can lose one message, but doubles none.
 
 mod debits;
 mod wording;
@@ -23,7 +24,7 @@ use hundi_gateway_storage::db::{Database, customer_details, holds, offline_conse
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::time_zone::day_after;
 use hundi_journal::account::CustomerId;
-use hundi_rails::Twilio;
+use hundi_rails::SmsClient;
 use hundi_statement::Language;
 use jiff::civil::{Date, Time};
 use std::collections::BTreeMap;
@@ -104,17 +105,17 @@ impl Alerter {
             let alerts = self.schedule.plan(&app.state.config, found);
             let stored = app.with_db(move |db| {
                 queue::enqueue(db, &alerts)?;
+                let mut dropped = Vec::new();
                 // The books may be a copy, whose original went on to send what was due.
                 if let Some((event, at)) = restore {
-                    let dropped = queue::drop_due_before(db, event, at)?;
-                    tracing::info!(dropped, "dropped the text alerts from before a restore");
+                    dropped = queue::drop_due_before(db, event, at)?;
                 }
                 if has_debits || restore.is_some() || last < head {
                     queue::set_cursor(db, last)?;
                 }
-                Ok(())
+                Ok(dropped)
             });
-            stored.await?;
+            report_unconfirmed(app, &stored.await?, "the bank was restored");
             *position = Some(last);
         }
         Ok(if last < head { Next::Again } else { Next::Wait })
@@ -123,7 +124,7 @@ impl Alerter {
     async fn send_due(
         &mut self,
         app: &Service,
-        provider: &Arc<Twilio>,
+        provider: &Arc<SmsClient>,
         now: u64,
     ) -> Result<Next, Problem> {
         self.requeue(app).await?;
@@ -198,7 +199,7 @@ impl Schedule {
 /// outcome, and the alerts for its next attempt.
 async fn send(
     app: &Service,
-    provider: &Arc<Twilio>,
+    provider: &Arc<SmsClient>,
     first: Alert,
 ) -> Result<Option<(Delivery, Vec<Alert>)>, Problem> {
     let Alert { message, debit } = first;
@@ -208,22 +209,30 @@ async fn send(
     let queued = message.clone();
     let claimed = app.with_db(move |db| {
         let (phone, language) = (phone_number(db, &account)?, language(db, &account)?);
-        Ok((phone, language, queue::claim(db, &queue::of_message(db, &queued)?)?))
+        let mut earlier = queue::of_message(db, &Message::unconfirmed(account.0))?;
+        let debits = queue::claim(db, &queue::of_message(db, &queued)?)?;
+        if debits.is_empty() {
+            earlier.clear();
+        }
+        Ok((phone, language, debits, queue::claim(db, &earlier)?))
     });
-    let (Some(phone), language, debits) = claimed.await? else { return Ok(None) };
+    let (Some(phone), language, debits, mut earlier) = claimed.await? else { return Ok(None) };
     let context = wording::Context {
         bank: &app.state.bank_name,
         zone: &app.state.config.zone,
         language: Language::of(language.as_ref().unwrap_or(&app.state.config.text_language)),
+        has_templates: provider.has_templates(),
     };
     let text = match &message.day {
         Some(day) => context.digest(day, &debits),
         None => context.single(&debits, name.as_deref()),
     };
     let Some(text) = text else { return Ok(None) };
-    let delivery = sms::send(app, Arc::clone(provider), (phone, text), None).await;
+    let (text, template) = context.with_unconfirmed(text, &earlier);
+    let delivery = sms::send(app, Arc::clone(provider), (phone, text, template), None).await;
     let retry = match delivery {
-        Delivery::Accepted | Delivery::Unknown => None,
+        Delivery::Accepted => return Ok(Some((delivery, Vec::new()))),
+        Delivery::Unknown => None,
         Delivery::NotSent => Some(message),
         Delivery::Refused => RETRY_DELAYS.get(message.refusals).map(|delay| Message {
             due: app.clock.now() + delay,
@@ -231,12 +240,34 @@ async fn send(
             ..message
         }),
     };
-    let Some(message) = retry else { return Ok(Some((delivery, Vec::new()))) };
-    // Each attempt needs a claim of its own.
-    let renew = |it: Debit| Debit { id: derive_id(&it.id, b"again"), ..it };
-    let again =
-        debits.into_iter().map(renew).map(|debit| Alert { message: message.clone(), debit });
-    Ok(Some((delivery, again.collect())))
+    let mut again = Vec::new();
+    match retry {
+        Some(message) => again = renew(&message, debits),
+        None if delivery == Delivery::Unknown => {
+            report_unconfirmed(app, &debits, "the provider did not confirm it");
+            earlier.extend(debits);
+        }
+        None => report_unconfirmed(app, &debits, "the provider refused it"),
+    }
+    again.extend(renew(&Message::unconfirmed(account.0), earlier));
+    Ok(Some((delivery, again)))
+}
+
+/// Puts claimed debits into `message` under new IDs, because each attempt needs a claim of its own.
+fn renew(message: &Message, debits: Vec<Debit>) -> Vec<Alert> {
+    let alert = |it: Debit| Alert {
+        message: message.clone(),
+        debit: Debit { id: derive_id(&it.id, b"again"), ..it },
+    };
+    debits.into_iter().map(alert).collect()
+}
+
+/// Tells staff of debits whose alert is not tried again. The log names only the journal event.
+fn report_unconfirmed(app: &Service, debits: &[Debit], cause: &str) {
+    for debit in debits {
+        tracing::warn!(event = debit.event, cause, "a text alert is unconfirmed");
+        app.monitor.metrics.record_unconfirmed_alert();
+    }
 }
 
 /// Returns the number to which an account's alerts go.

@@ -214,6 +214,9 @@ async fn call_api(shared: &Shared, request: Incoming) -> Response {
     if is_submit && shared.with_store(|it| it.refusal == Some(AccountRefusal::RateLimited)) {
         return shared.dialect.too_many_requests();
     }
+    if is_submit && shared.with_store(|it| it.refusal == Some(AccountRefusal::Unavailable)) {
+        return StatusCode::SERVICE_UNAVAILABLE.into_response();
+    }
     let behaviour = shared.decide(&call, amount.as_ref());
     let execute = || shared.with_store(|it| shared.dialect.serve(it, &request, behaviour));
     match behaviour {

@@ -62,6 +62,7 @@ pub(super) struct Store {
     pub(super) submissions: BTreeMap<String, u32>,
     pub(super) delayed: Vec<Incoming>,
     pub(super) messages: Vec<(String, String)>,
+    pub(super) template_ids: Vec<String>,
     /// The webhooks to send: about a payment's final status, or about a return of it.
     pub(super) outbox: Vec<(Record, Option<Returned>)>,
     pub(super) garbled_count: u64,
@@ -82,6 +83,7 @@ impl Store {
             submissions: BTreeMap::new(),
             delayed: Vec::new(),
             messages: Vec::new(),
+            template_ids: Vec::new(),
             outbox: Vec::new(),
             garbled_count: 0,
         }

@@ -1,4 +1,4 @@
-//! The simulated Twilio Messages API. Like the real one, it does not deduplicate.
+//! The simulated SMS APIs of Twilio and Exotel. Like the real ones, they do not deduplicate.
 
 use super::store::{Record, Store};
 use super::wire::{Dialect, Incoming, respond};
@@ -27,6 +27,10 @@ impl Dialect for Twilio {
     }
 
     fn serve(&self, store: &mut Store, request: &Incoming, behaviour: Behaviour) -> Response {
+        let path = format!("/v1/Accounts/{}/Sms/send.json", Simulator::API_KEY);
+        if request.route() == ("POST", &path) {
+            return serve_exotel(store, request);
+        }
         let path = format!("/2010-04-01/Accounts/{}/Messages.json", Simulator::API_KEY);
         if request.route() != ("POST", &path) {
             return error(404, 20404, "The requested resource was not found");
@@ -58,6 +62,23 @@ impl Dialect for Twilio {
     fn webhook(&self, _record: &Record, _secret: &str) -> Webhook {
         Webhook::default()
     }
+}
+
+fn serve_exotel(store: &mut Store, request: &Incoming) -> Response {
+    let refuse = |status: u16, message: &str| {
+        respond(status, json!({ "RestException": { "Status": status, "Message": message } }))
+    };
+    if store.refusal.is_some() {
+        return refuse(403, "Insufficient balance to send the SMS");
+    }
+    let fields = ["To", "Body", "DltEntityId", "DltTemplateId"].map(|it| request.form_field(it));
+    let [Some(to), Some(text), Some(_), Some(template)] = fields else {
+        return refuse(400, "Invalid Parameters");
+    };
+    let sid = format!("{:032x}", store.messages.len());
+    store.messages.push((to, text));
+    store.template_ids.push(template);
+    respond(200, json!({ "SMSMessage": { "Sid": sid, "Status": "queued" } }))
 }
 
 fn error(status: u16, code: u32, message: &str) -> Response {

@@ -2,7 +2,7 @@
 
 use crate::fixtures::{NOW, endpoint, payout, secret, start};
 use hundi_rails::simulator::{AccountRefusal, Behaviour, Provider, Simulator};
-use hundi_rails::{CallError, Destination, HttpClient, Submitted, Twilio};
+use hundi_rails::{CallError, Destination, HttpClient, SmsClient, SmsProvider, Submitted};
 
 #[test]
 fn banks_and_accounts_are_looked_up() {
@@ -41,25 +41,26 @@ fn data_plan_purchase_succeeds_only_on_date_in_reference() {
     assert_eq!((paid.destination.as_str(), &paid.amount), ("+2348051234567", &request.amount));
 }
 
-fn twilio(url: &str, token: &str) -> Twilio {
-    Twilio::new(endpoint(url), Simulator::API_KEY.into(), secret(token), "+15005550006".into())
+fn twilio(url: &str, token: &str) -> SmsClient {
+    let (provider, account) = ((SmsProvider::Twilio, endpoint(url)), Simulator::API_KEY.into());
+    SmsClient::new(provider, (account, secret(token)), "+15005550006".into(), Default::default())
 }
 
 #[test]
 fn sms_text_is_delivered_unchanged() {
     let simulator = Simulator::start(Provider::Twilio).unwrap();
     let (client, to, text) = (twilio(&simulator.url(), Simulator::API_KEY), "+60123", "1+1 & ₦");
-    assert_eq!(client.send_sms(to, text), Ok(Submitted::Accepted));
-    assert!(matches!(client.send_sms("+6010000", text), Ok(Submitted::Rejected(_))));
+    assert_eq!(client.send_sms(to, text, "code_en"), Ok(Submitted::Accepted));
+    assert!(matches!(client.send_sms("+6010000", text, "code_en"), Ok(Submitted::Rejected(_))));
     let stranger = twilio(&simulator.url(), "wrong");
-    assert!(matches!(stranger.send_sms(to, text), Ok(Submitted::Rejected(_))));
+    assert!(matches!(stranger.send_sms(to, text, "code_en"), Ok(Submitted::Rejected(_))));
     assert_eq!(simulator.messages(), [(to.to_owned(), text.to_owned())]);
     let inbox = HttpClient::new(endpoint(&format!("{}/messages", simulator.url())));
     let inbox: serde_json::Value = serde_json::from_slice(&inbox.get(1000).unwrap().1).unwrap();
     assert_eq!(inbox, serde_json::json!([{ "to": to, "text": text }]));
     for behaviour in [Behaviour::LoseRequest, Behaviour::LoseReply, Behaviour::Garbage] {
         simulator.set_script(move |_| behaviour);
-        assert!(matches!(client.send_sms(to, text), Err(CallError::Unknown(_))));
+        assert!(matches!(client.send_sms(to, text, "code_en"), Err(CallError::Unknown(_))));
     }
 }
 
@@ -67,7 +68,20 @@ fn sms_text_is_delivered_unchanged() {
 fn rate_limited_sms_is_rejected_with_its_code() {
     let simulator = Simulator::start(Provider::Twilio).unwrap();
     simulator.set_refusal(Some(AccountRefusal::RateLimited));
-    let sent = twilio(&simulator.url(), Simulator::API_KEY).send_sms("+60123", "Hi");
+    let sent = twilio(&simulator.url(), Simulator::API_KEY).send_sms("+60123", "Hi", "code_en");
     assert_eq!(sent, Ok(Submitted::Rejected("Too Many Requests (code 20429) (HTTP 429)".into())));
     assert_eq!(simulator.messages(), []);
+}
+
+#[test]
+fn exotel_errors_blame_the_message_or_the_account() {
+    let simulator = Simulator::start(Provider::Twilio).unwrap();
+    let key = Simulator::API_KEY;
+    let provider = (SmsProvider::Exotel { api_key: secret(key) }, endpoint(&simulator.url()));
+    let client =
+        SmsClient::new(provider, (key.into(), secret(key)), "SAHKRI".into(), Default::default());
+    let send = || client.send_sms("+919876543210", "Hi", "code_en");
+    assert_eq!(send(), Ok(Submitted::Rejected("Invalid Parameters".into())));
+    simulator.set_refusal(Some(AccountRefusal::EmptyWallet));
+    assert!(matches!(send(), Err(CallError::NotSent(_))));
 }

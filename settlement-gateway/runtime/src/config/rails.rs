@@ -8,7 +8,7 @@ use hundi_gateway_types::base::chart;
 use hundi_gateway_types::dto::rails::{Decision, Tariff};
 use hundi_ledger::id::BankNumber;
 use hundi_ledger::money::Currency;
-use hundi_rails::{Adapter, HttpClient, REFUND_SCHEME, Secret, Twilio};
+use hundi_rails::{Adapter, HttpClient, REFUND_SCHEME, Secret, SmsClient};
 use hundi_service::pasted;
 use jiff::civil::{Date, Time};
 use std::collections::{BTreeMap, BTreeSet};
@@ -40,7 +40,7 @@ pub struct Rails {
     /// Seconds after which an external payment without an outcome is queued for staff review.
     pub review_after_seconds: u64,
     pub exchange: Option<Exchange>,
-    pub sms: Option<Arc<Twilio>>,
+    pub sms: Option<Arc<SmsClient>>,
     pub plugins: Vec<Plugin>,
     pub general_ledger: LedgerSettings,
 }

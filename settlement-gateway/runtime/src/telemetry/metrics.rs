@@ -90,6 +90,10 @@ const RATES_ERROR: MetricSpec =
     MetricSpec("rates_error", "1 if the exchange rates are stale, held or unreadable");
 const SMS_FAILURES: MetricSpec =
     MetricSpec("sms_failures", "Text messages that the provider refused or did not confirm");
+const ALERTS_UNCONFIRMED: MetricSpec = MetricSpec(
+    "text_alerts_unconfirmed",
+    "Debits whose text alert may not have gone out, and is not tried again",
+);
 
 const STALE_DEVICES: MetricSpec =
     MetricSpec("stale_devices", "Devices whose records wait to be signed under a new key");
@@ -150,6 +154,7 @@ pub struct Metrics {
     differences: Gauge,
     rates_error: Gauge,
     sms_failures: Counter,
+    alerts_unconfirmed: Counter,
     pool: Family<OneLabel<String>, Gauge>,
     exposure: Family<OneLabel<String>, Gauge>,
     stale_devices: Gauge,
@@ -243,6 +248,7 @@ impl Metrics {
             differences: register(&mut registry, &DIFFERENCES, Gauge::default()),
             rates_error: register(&mut registry, &RATES_ERROR, Gauge::default()),
             sms_failures: register(&mut registry, &SMS_FAILURES, Counter::default()),
+            alerts_unconfirmed: register(&mut registry, &ALERTS_UNCONFIRMED, Counter::default()),
             pool: register(&mut registry, &POOL, Family::default()),
             exposure: register(&mut registry, &EXPOSURE, Family::default()),
             stale_devices: register(&mut registry, &STALE_DEVICES, Gauge::default()),
@@ -301,6 +307,10 @@ impl Metrics {
 
     pub fn record_sms_failure(&self) {
         self.sms_failures.inc();
+    }
+
+    pub fn record_unconfirmed_alert(&self) {
+        self.alerts_unconfirmed.inc();
     }
 
     pub fn set_rails(&self, readings: RailReadings) {
@@ -506,6 +516,6 @@ mod tests {
         let documented = text.lines().filter(|line| line.starts_with(&format!("| `{PREFIX}_")));
         let rows = rows();
         assert_eq!(documented.collect::<Vec<_>>(), rows, "\n{}", rows.join("\n"));
-        assert_eq!(rows.len(), 40);
+        assert_eq!(rows.len(), 41);
     }
 }

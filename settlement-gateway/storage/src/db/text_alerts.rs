@@ -78,6 +78,12 @@ pub struct Message {
 }
 
 impl Message {
+    /// Holds the debits of an account's unconfirmed messages. It is never due: the account's next
+    /// message states their total.
+    pub fn unconfirmed(account: [u8; 16]) -> Self {
+        Self { due: u64::MAX, place: 0, id: account, day: None, refusals: 0 }
+    }
+
     fn key(&self) -> Vec<u8> {
         [&self.due.to_be_bytes()[..], &self.place.to_be_bytes(), &self.id].concat()
     }
@@ -150,8 +156,8 @@ pub fn claim(db: &dyn Database, alerts: &[Alert]) -> Result<Vec<Debit>, StoreErr
 }
 
 /// Claims, for no message, the debits before journal event `event` that were due at `at`.
-pub fn drop_due_before(db: &dyn Database, event: u64, at: u64) -> Result<usize, StoreError> {
+pub fn drop_due_before(db: &dyn Database, event: u64, at: u64) -> Result<Vec<Debit>, StoreError> {
     let mut alerts = due(db, at, ALL_ROWS)?;
     alerts.retain(|it| it.debit.event < event);
-    Ok(claim(db, &alerts)?.len())
+    claim(db, &alerts)
 }

@@ -15,7 +15,7 @@ use hundi_ledger::money::Currency;
 use hundi_qr::Scheme;
 use hundi_rails::{
     Adapter, Connector, Endpoint, Fineract, FineractSettings, Flutterwave, HttpClient,
-    REFUND_SCHEME, Secret, Twilio, Vtpass,
+    REFUND_SCHEME, Secret, SmsClient, SmsProvider, Vtpass,
 };
 use hundi_service::money::{parse_amount, parse_currency, show_number};
 use serde::Deserialize;
@@ -113,8 +113,11 @@ struct SmsTable {
     provider: String,
     url: Option<String>,
     account_sid: String,
+    api_key: Option<SecretSource>,
     auth_token: SecretSource,
     from: String,
+    #[serde(default)]
+    dlt: BTreeMap<String, String>,
 }
 
 #[derive(Deserialize)]
@@ -479,14 +482,26 @@ fn exchange(table: ExchangeTable, dir: &Path) -> Result<Exchange, String> {
     })
 }
 
-fn sms(table: SmsTable, dir: &Path) -> Result<Arc<Twilio>, String> {
-    if !table.provider.eq_ignore_ascii_case("twilio") {
-        return Err("provider must be twilio".to_owned());
+fn sms(table: SmsTable, dir: &Path) -> Result<Arc<SmsClient>, String> {
+    let provider = match (table.provider.to_ascii_lowercase().as_str(), table.api_key) {
+        ("twilio", None) => SmsProvider::Twilio,
+        ("exotel", Some(key)) => {
+            SmsProvider::Exotel { api_key: Secret::new(key.read("api_key", dir)?) }
+        }
+        _ => return Err("provider must be twilio, or exotel with an api_key".to_owned()),
+    };
+    // Operators drop a message without its template, so a partial list is an error.
+    let is_id = |id: &String| !id.is_empty() && id.bytes().all(|it| it.is_ascii_digit());
+    let names = SmsClient::DLT_IDS;
+    let is_complete = table.dlt.len() == names.len()
+        && names.iter().all(|name| table.dlt.get(*name).is_some_and(is_id));
+    if !table.dlt.is_empty() && !is_complete {
+        return Err(format!("dlt needs exactly these IDs, in digits: {}", names.join(", ")));
     }
-    let url = table.url.as_deref().unwrap_or(Twilio::URL).trim_end_matches('/');
+    let url = table.url.as_deref().unwrap_or(provider.url()).trim_end_matches('/');
     let at = endpoint(url, Duration::from_secs(TIMEOUT_SECONDS), None)?;
     let token = Secret::new(table.auth_token.read("auth_token", dir)?);
-    Ok(Arc::new(Twilio::new(at, table.account_sid, token, table.from)))
+    Ok(Arc::new(SmsClient::new((provider, at), (table.account_sid, token), table.from, table.dlt)))
 }
 
 fn plugin(table: &PluginTable, dir: &Path) -> Result<Plugin, String> {
@@ -593,6 +608,8 @@ mod tests {
     #[test]
     fn errors_state_cause_without_leaking_secrets() {
         let valid = with_tariff("fee = 1");
+        let sms =
+            "[sms]\nprovider = 'twilio'\naccount_sid = 'a'\nauth_token = 'hunter2'\nfrom = 'B'";
         for (text, cause) in [
             (with_tariff("fee = 0.001"), "rail \"a\": tariff 1: fee: INR has 2 decimals"),
             (with_tariff("fee_percent = -1"), "fee_percent must be from 0 to 50"),
@@ -601,6 +618,8 @@ mod tests {
             (with_bands("max = 50", "min = 50"), "overlaps tariff 2: omit min, or set it to 50.01"),
             (with_bands("max = 50", "min = 51"), "tariff 1: it leaves a gap after tariff 2"),
             ("receipt_email = 'receipts'".to_owned(), "receipt_email must be an address"),
+            (sms.replace("twilio", "exotel"), "exotel with an api_key"),
+            (format!("{sms}\ndlt.entity = '1'"), "dlt needs exactly these IDs"),
             (with_tariff("fees = 1"), "line 7: unknown field `fees`"),
             (
                 valid.replace("upi", "airtime"),
