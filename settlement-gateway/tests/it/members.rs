@@ -42,6 +42,13 @@ pub fn write(dir: &Path, name: &str, bytes: impl AsRef<[u8]>) -> String {
     file.to_str().unwrap().to_owned()
 }
 
+/// Runs a command that must succeed, and returns its text output.
+fn printed(dir: &Path, args: &[&str]) -> String {
+    let output = command(dir, args).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
 /// Imports members, and returns the report.
 pub fn import(dir: &Path, csv: &str) -> Value {
     json(dir, &["import", "csv", &write(dir, "members.csv", csv), "--no-invitations"])
@@ -79,6 +86,21 @@ fn member_is_found_by_number_phone_village_or_relative() {
         }
         let family = bank.read("/v1/accounts?search=%2B919876543210")["accounts"].take();
         assert_eq!([&family[0]["village"], &family[1]["village"]], ["Rampur"; 2]);
+    });
+}
+
+#[test]
+fn exact_member_or_phone_number_lists_only_its_owner() {
+    at_a_directory(|dir, _, _| {
+        import(dir, "member,name,phone\n2,Ravi,98765 98765\n20,Usha,98765 00002\n");
+        for sought in ["2", "२", "98765 98765", "+91 98765 98765"] {
+            let shown = printed(dir, &["account", "find", sought]);
+            assert!(shown.contains("Ravi") && !shown.contains("Usha"), "{sought}: {shown}");
+        }
+        assert!(printed(dir, &["account", "find", "2"]).contains("Others match only in part"));
+        assert!(printed(dir, &["account", "find", "Usha", "00002"]).contains("Usha"));
+        let shown = printed(dir, &["account", "find", "98765"]);
+        assert!(shown.contains("Ravi") && shown.contains("Usha"), "{shown}");
     });
 }
 
