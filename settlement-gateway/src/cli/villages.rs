@@ -6,7 +6,6 @@ use super::account_arg;
 use super::covers::money;
 use super::why::AuditReason;
 use clap::Args;
-use hundi_gateway_types::base::format::show_moment;
 use hundi_gateway_types::dto::accounts::Account;
 use hundi_gateway_types::dto::villages::{
     SetVillage, Village, VillageStatus, VillageSummary, Villages,
@@ -114,21 +113,22 @@ pub(super) fn execute(client: &Client, args: &VillageArgs) -> Result<Report, Fai
 
 pub(super) fn list(client: &Client) -> Result<Report, Failure> {
     let all: Response<Villages> = client.get_all("/v1/villages?order=urgency", "villages")?;
-    let mut shown = String::from_iter(all.villages.iter().map(format_village));
+    let moment = super::clock::local_time(client);
+    let mut shown = String::from_iter(all.villages.iter().map(|it| format_village(it, &moment)));
     if all.villages.is_empty() {
         shown += "there is no village: start one with `village ACCOUNT --name NAME`\n";
     }
     Ok(Report::answered(shown, &all))
 }
 
-fn format_village(village: &VillageSummary) -> String {
+fn format_village(village: &VillageSummary, moment: &dyn Fn(u64) -> String) -> String {
     let status = match village.status {
         VillageStatus::Urgent => "SEND A COURIER NOW",
         VillageStatus::Due => "a courier is due",
         VillageStatus::Ok => "no courier is due",
     };
     let mut lines = vec![
-        ("last contact", village.last_contact.map_or("never".to_owned(), show_moment)),
+        ("last contact", village.last_contact.map_or("never".to_owned(), moment)),
         ("phones", village.phones.to_string()),
     ];
     lines.extend(village.reserved.iter().map(|(code, minor)| ("reserved", money(*minor, code))));
@@ -137,7 +137,7 @@ fn format_village(village: &VillageSummary) -> String {
         ("cover until", village.cover_until),
         ("claims until", village.claims_until),
     ];
-    lines.extend(deadlines.into_iter().filter_map(|(what, at)| Some((what, show_moment(at?)))));
+    lines.extend(deadlines.into_iter().filter_map(|(what, at)| Some((what, moment(at?)))));
     lines.extend(village.boxes.iter().filter(|_| !village.is_box).map(|it| ("box", it.clone())));
     let lines = String::from_iter(lines.iter().map(|(what, it)| format!("  {what:<14}{it}\n")));
     format!("{}{}: {status}\n{lines}", if village.is_box { "box " } else { "" }, village.name)

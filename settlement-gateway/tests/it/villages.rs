@@ -6,6 +6,8 @@ use crate::command_line::{command, connect, init as init_bank, json as run, spaw
 use crate::covers::provision;
 use crate::gateway::{DAY, Running, Setup, advance, audited, balance, init, open};
 use crate::mail::news;
+use hundi_gateway_types::base::time_zone::Zone;
+use hundi_kit::files::configure;
 use hundi_kit::wait::wait_for;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::item::Item;
@@ -317,10 +319,11 @@ fn contact_of_a_shop_that_only_receives_counts_and_survives_a_restart() {
 }
 
 #[test]
-fn villages_command_lists_all_with_one_request() {
+fn villages_command_lists_all_in_local_time() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init_bank(&dir);
+    configure(&dir, "time_zone = \"Asia/Kolkata\"").unwrap();
     let (_process, bank) = (spawn(&dir), connect(&dir));
     let shown =
         || String::from_utf8(command(&dir, &["villages"]).output().unwrap().stdout).unwrap();
@@ -336,9 +339,11 @@ fn villages_command_lists_all_with_one_request() {
         let page = bank.read(&format!("/v1/villages{query}"));
         assert_eq!(page["villages"].as_array().unwrap().len(), count, "{query}");
     }
+    let until = run(&dir, &["villages"])["villages"][0]["limits_until"].as_u64().unwrap();
+    let until = Zone::named("Asia/Kolkata").unwrap().moment(until);
     let start = format!(
         "box {BOX}: no courier is due\n  last contact  never\n  phones        1\n  \
-         reserved      4.00 INR\n  limits until  "
+         reserved      4.00 INR\n  limits until  {until}\n"
     );
     assert!(shown().starts_with(&start), "{}", shown());
 }
