@@ -64,6 +64,9 @@ const COLUMNS: usize = 80;
 /// Word-wraps `text` to 80 columns, indented after `label`. Long words, such as paths, are not
 /// split.
 pub fn paragraph(label: &str, text: &str) -> String {
+    if text.trim().is_empty() {
+        return format!("{}\n", label.trim_end());
+    }
     let (text, margin) =
         (Vec::from_iter(text.split_whitespace()), " ".repeat(display_width(label)));
     fill(&text.join(" "), wrapping().initial_indent(label).subsequent_indent(&margin)) + "\n"

@@ -2,20 +2,17 @@
 //! QR code, then staff confirm its six-digit code.
 
 use super::why::AuditReason;
-use super::{accounts, limits, with_retry_advice};
+use super::{accounts, clock, limits, with_retry_advice};
 use anyhow::{Context, anyhow};
 use clap::Args;
 use hundi_gateway_payments::dto::covers::LimitBlock;
-use hundi_gateway_types::base::format::show_moment;
-use hundi_gateway_types::base::time_zone::Zone;
 use hundi_gateway_types::dto::accounts::{Account, Accounts};
 use hundi_gateway_types::dto::invitations::{
-    Confirm, Invitation, InvitationLink, Invitations, Invite, WithdrawInvitation,
+    Confirm, Invitation, InvitationLink, InvitationStatus, Invitations, Invite, WithdrawInvitation,
 };
-use hundi_gateway_types::dto::staff::CurrentStaff;
 use hundi_ledger::money::Currency;
 use hundi_node::client::{Client, Response};
-use hundi_node::command_line::{Failure, Report};
+use hundi_node::command_line::{Failure, Report, paragraph};
 use hundi_node::home::replace_private;
 use hundi_node::money::{parse_amount, parse_currency, show};
 use hundi_node::printable::{escape, fill, in_all_languages};
@@ -89,11 +86,7 @@ pub(super) fn invite(client: &Client, args: &InviteArgs) -> Result<Report, Failu
             args.paper.iter().for_each(|file| drop(std::fs::remove_file(file)));
         })?;
     let InvitationLink { invitation, bank, url } = &*invited;
-    // Show the expiry in the bank's time zone. Fall back to UTC rather than fail, because the
-    // invitation already exists.
-    let zone = client.get::<CurrentStaff>("/v1/me").ok().and_then(|me| Zone::named(&me.time_zone));
-    let until = zone
-        .map_or_else(|| show_moment(invitation.expires_at), |it| it.moment(invitation.expires_at));
+    let until = clock::local_time(client)(invitation.expires_at);
     let no_code = |error| Failure::lacks(anyhow!("cannot make a code for {url}: {error}"));
     let mut shown = format!("{}\n", qr::for_reader(url, client.dir()).map_err(no_code)?);
     shown += &format!(
@@ -136,24 +129,32 @@ pub(super) fn list(client: &Client, withdraw: Option<&str>) -> Result<Report, Fa
         )?,
         None => client.get("/v1/invitations")?,
     };
-    let now = super::clock::now(client)?;
+    let moment = clock::local_time(client);
+    let is_waiting = |row: &Invitation| row.joined.is_some() && row.confirmed.is_none();
+    // Phones that await confirmation come last, where a long list leaves them on the screen.
+    let mut rows = Vec::from_iter(&answer.invitations);
+    rows.sort_by_cached_key(|row| (is_waiting(row), row.name.to_lowercase()));
     let mut shown = String::new();
-    for row in &answer.invitations {
-        let currency = parse_currency(&row.currency).map_err(Failure::lacks)?;
-        let how = match (row.joined, row.confirmed) {
-            _ if row.frozen => "joined with a phone that was frozen".to_owned(),
-            (_, Some(at)) => format!("confirmed {}", show_moment(at)),
-            (Some(at), None) => format!("joined {}: `confirm` its six digits", show_moment(at)),
-            (None, None) => {
-                let until = if row.expires_at > now { "valid until" } else { "expired" };
-                format!("unused; {until} {}", show_moment(row.expires_at))
-            }
+    for row in rows {
+        let (state, at) = match (row.joined, row.confirmed) {
+            (Some(at), _) if row.frozen => ("frozen, joined", at),
+            (_, Some(at)) => ("confirmed", at),
+            (Some(at), None) => ("joined", at),
+            _ if row.status == InvitationStatus::Expired => ("expired", row.expires_at),
+            _ => ("unused until", row.expires_at),
         };
-        let (limit, fund) = (format_limit(row, currency), show(row.fund_minor, currency));
-        let (name, id) = (&row.name, row.id.get(..8).unwrap_or_default());
-        shown += &format!("{name}\n  {how}\n  limit {limit}, opening deposit {fund}\n  ID {id}\n");
-        shown.extend(row.account.iter().map(|it| format!("  account {it}\n")));
-        shown.extend(row.author.iter().map(|it| format!("  {it}\n")));
+        let id = row.id.get(..8).unwrap_or_default();
+        shown += &paragraph(&format!("{id}  {state:<14} {}  ", moment(at)), &row.name);
+        if is_waiting(row) {
+            let currency = parse_currency(&row.currency).map_err(Failure::lacks)?;
+            let (limit, fund) = (format_limit(row, currency), show(row.fund_minor, currency));
+            if !row.frozen {
+                shown += "  `confirm` its six digits\n";
+            }
+            shown += &format!("  limit {limit}, opening deposit {fund}\n");
+            shown.extend(row.account.iter().map(|it| format!("  account {it}\n")));
+            shown.extend(row.author.iter().map(|it| format!("  {it}\n")));
+        }
     }
     if shown.is_empty() {
         "no invitations: create one with `invite \"Tea stall\" --limit 500`\n"

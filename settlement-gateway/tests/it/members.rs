@@ -191,6 +191,28 @@ fn withdrawal_never_ends_a_namesakes_invitation() {
     });
 }
 
+#[test]
+fn invitations_take_one_line_each_and_waiting_phones_come_last() {
+    at_a_directory(|dir, bank, public| {
+        let invite = |name| bank.ok("/v1/invitations", &json!({ "name": name, "limit_minor": 0 }));
+        let [usha, asha, _] = ["Usha Rao", "Asha Patil", "Ravi Kumar"].map(invite);
+        let digits = join(bank, &public, &asha, 11).2;
+        let shown = printed(dir, &["invitations"]);
+        let lines = Vec::from_iter(shown.lines());
+        assert!(lines.iter().all(|it| it.len() <= 80), "{shown}");
+        for (line, name) in lines.iter().zip(["Ravi Kumar", "Usha Rao", "Asha Patil"]) {
+            assert!(line.ends_with(name), "{shown}");
+        }
+        assert!(lines[1].starts_with(&format!("{}  unused", &text(&usha["id"])[..8])), "{shown}");
+        // Staff need the phone's ID to freeze a stranger who joined first.
+        let listed = json(dir, &["invitations"])["invitations"].take();
+        let author = listed.as_array().unwrap().iter().find_map(|it| it["author"].as_str());
+        assert!(shown.contains(author.unwrap()), "{shown}");
+        json(dir, &["confirm", &digits]);
+        assert_eq!(printed(dir, &["invitations"]).lines().count(), 3);
+    });
+}
+
 /// Finds two invitations and phones whose codes differ only in the last digit.
 fn near_codes(bank: &Api, public: &Api, invited: &[Value]) -> [(usize, u8); 2] {
     let status = bank.read("/v1/status");
