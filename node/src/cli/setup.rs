@@ -38,7 +38,8 @@ fn describe(home: &Home, author: AuthorId, sealing: &SealingSecret, what: &str) 
     let sealing = sealing.public();
     let text = format!(
         "{what}: {}\nauthor       {author}\nsealing key  {sealing}\n\
-         Give both to your bank, which enrols the device and grants it a limit.\n",
+         For a wallet, give both to your bank, which enrols it and grants it a limit.\n\
+         A village box needs no enrolment.\n",
         home.dir().display()
     );
     let json = json!({

@@ -157,6 +157,15 @@ fn each_key_pays_a_printed_code_once() {
 }
 
 #[test]
+fn init_says_that_a_box_needs_no_enrolment() {
+    let dir = tempfile::tempdir().unwrap();
+    let genesis = TestBank::new("market").write_genesis(dir.path());
+    let init = ["init", "--genesis", genesis.to_str().unwrap(), "--bank", "1"];
+    let shown = String::from_utf8(Device::bare(dir.path(), "box").run(&init).stdout).unwrap();
+    assert!(shown.contains("box needs no enrolment"), "{shown}");
+}
+
+#[test]
 fn invalid_input_gives_exit_code_and_advice() {
     let dir = tempfile::tempdir().unwrap();
     let bank = TestBank::new("market");
