@@ -23,8 +23,8 @@ use ureq::{Agent, Body};
 
 /// Maximum number of transactions in the text output. The JSON output includes all.
 const LINES_SHOWN_MAX: usize = 20;
-/// Maximum width of a text column, in characters, so that a line fits in a terminal.
-const COLUMN_WIDTH_MAX: usize = 34;
+/// Maximum length of a transaction's kind, in characters, so that a line fits in a terminal.
+const KIND_MAX: usize = 34;
 /// Maximum length, in characters, of any other text from the server that is printed.
 pub(super) const TEXT_MAX: usize = 500;
 /// Timeout for a request to the bank.
@@ -177,10 +177,9 @@ fn render(account: &Account, notes: &[(u64, &str)], now: u64) -> Result<String, 
             "counter" => "online",
             other => other,
         };
-        let (what, who) = (sanitise(what, COLUMN_WIDTH_MAX), sanitise(who, COLUMN_WIDTH_MAX));
+        let (what, who) = (sanitise(what, KIND_MAX), sanitise(who, TEXT_MAX));
         let ago = in_words(now.saturating_sub(*at));
-        shown += format!("{sum:>16}  {what:<8} {ago} ago  {who}").trim_end();
-        shown.push('\n');
+        shown += &paragraph(&format!("{sum:>16}  {what:<8} {ago} ago  "), &who);
     }
     if let Some(more @ 1..) = account.lines.len().checked_sub(LINES_SHOWN_MAX) {
         shown += &format!("and {more} earlier transactions: see your statement\n");
@@ -194,13 +193,13 @@ mod tests {
     use super::{Account, Line, PENDING, parse_bank_origin, render};
 
     #[test]
-    fn account_output_is_sanitised_and_truncated() {
+    fn account_output_is_sanitised_and_wraps_names() {
         let line = Line {
             at: 0,
             what: "counter".to_owned(),
             change_minor: -1_250,
             counterparty: None,
-            name: Some(format!("\u{1b}[2J{}", "आशा ".repeat(99))),
+            name: Some(format!("\u{1b}[2J{}Patil", "Asha ".repeat(12))),
             request: None,
         };
         let account = |lines| Account {
@@ -215,10 +214,12 @@ mod tests {
             devices: Vec::new(),
             lines,
         };
+        let cash = account(vec![Line { name: None, ..line.clone() }]);
+        assert!(render(&cash, &[], 86_400).unwrap().ends_with("  cash     1 day ago\n"));
         let text = render(&account(vec![line; 23]), &[], 90_000).unwrap();
         assert!(!text.replace('\n', "").contains(char::is_control), "{text:?}");
         assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
-        assert_eq!(text.lines().count(), 22);
+        assert_eq!(text.matches("Patil\n").count(), 20, "{text}");
         assert!(text.ends_with("and 3 earlier transactions: see your statement\n"), "{text}");
         assert_eq!(render(&account(Vec::new()), &[(0, PENDING)], 0).unwrap().lines().count(), 1);
         let text = render(&account(Vec::new()), &[(500, PENDING)], 0).unwrap();

@@ -606,6 +606,9 @@ fn long_names_and_history_fit_small_screen() {
     shows_whole(&shop, payer);
     save_screenshot(&shop, "hindi-history");
     assert_eq!(shop.run(wide).unwrap(), 0);
+    let has_tile = "return document.querySelector('.recent .who') !== null";
+    asha.until(|| Ok(asha.run(has_tile)? == true), "a recent payee").unwrap();
+    shows_whole(&asha, name);
     asha.press("All payments").unwrap();
     asha.sees("●●●").unwrap();
     shows_whole(&asha, name);
