@@ -34,8 +34,9 @@ const MEET_EVERY = 3000;
 const recoveryCodeIn = (text) => text.match(/\b(save([-\s]*[a-z0-8]){22}|([a-z0-8]{4}[- ]){6}[a-z0-8]{2})\b/i)?.[0]
   .replace(/\W/g, "").replace(/.{4}/g, "$&-");
 
-/** Reads the secret out of whatever people bring. */
-const invitationIn = (text) => text.match(/(?:join=|\b)(?!save)([a-z2-7]{26})\b/i)?.[1] ?? recoveryCodeIn(text);
+/** Reads the secret out of whatever people bring, including a link that is wrapped over several lines. */
+const invitationIn = (text) => text.match(/(?:join=|\b)(?!save)([a-z2-7]{26})\b/i)?.[1] ?? recoveryCodeIn(text)
+  ?? text.replace(/\s/g, "").match(/join=(?!save)([a-z2-7]{26})/i)?.[1];
 
 /** Until this, the invitation stays in the address, so that a reload or "Open in browser" keeps it. */
 export function dropInvitation() {

@@ -452,7 +452,10 @@ fn stolen_invitation_is_reported_and_thief_cannot_enrol() {
     // The real customer gets a new invitation for the same account.
     let again = json!({ "account": row["account"], "limit_minor": 100_000, "fund_minor": 500_000 });
     let again: Value = bank.client().post("/v1/invitations", &again).unwrap();
-    asha.go(again["url"].as_str().unwrap()).unwrap();
+    // She pastes its link, which a message has wrapped and punctuated.
+    let link = again["url"].as_str().unwrap();
+    let (start, end) = link.split_at(link.len() - 10);
+    paste(&asha, &format!("{start}\n{end}. Thanks"));
     bank.join(&asha, |_| ()).unwrap();
 }
 
