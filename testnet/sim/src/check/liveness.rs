@@ -104,6 +104,10 @@ impl World {
         for nodes in self.components() {
             let (whole, small): (Vec<u32>, Vec<u32>) = nodes.into_iter().partition(is_whole);
             pairs.extend(whole.windows(2).map(|pair| (pair[0], pair[1])));
+            // Without a node that stores every author, no third node relays what two of them share.
+            for (at, one) in small.iter().enumerate().filter(|_| whole.is_empty()) {
+                pairs.extend(small[at + 1..].iter().map(|other| (*one, *other)));
+            }
             let hub = whole.first().copied().unwrap_or(0);
             pairs.extend(
                 small
