@@ -251,6 +251,31 @@ fn once_released(bank: &Bank) -> Balances {
     balances
 }
 
+/// The run's balances, less its returns of payments to unenrolled keys that `rebuilt` holds for staff:
+/// it may have lost their owners.
+fn unreturned(run: &Run, rebuilt: &Bank) -> Balances {
+    let (bank, mut balances) = (&run.world.bank, balances(&run.world.bank));
+    let id = |item: Vec<u8>| Item::decode(&network().id(), &item).unwrap().id();
+    for id in BTreeSet::from_iter(run.handed_in().into_iter().map(id)) {
+        let Some((was, is)) = bank.entry(&id).zip(rebuilt.entry(&id)) else { continue };
+        let outcomes = [&was, &is].map(|it| it.standing.outcome());
+        if outcomes == [Outcome::Returned, Outcome::Settled].map(Some)
+            && let Some(payee) = was.opened.map(|it| it.payee())
+            && !bank.authors().contains_key(&payee.key)
+        {
+            let payer = &bank.authors()[&was.header.header.author.key];
+            let (paid, key) = (i128::from(was.paid.minor()), |it| (it, payer.currency));
+            *balances.entry(key(Account::Suspense(payee))).or_default() += paid;
+            let source = match payer.grants[&was.claim.serial].source {
+                Source::Prefunded => Account::Customer(payer.customer),
+                Source::Credit => Account::CustomerLoan(payer.customer),
+            };
+            *balances.entry(key(source)).or_default() -= paid;
+        }
+    }
+    balances
+}
+
 /// Rebuilds the journal after random honest activity, and compares the balances.
 #[test]
 #[ignore = "long: hundreds of random books"]
@@ -274,7 +299,7 @@ fn rebuild_restores_balances_after_random_activity() {
         let (now, later) = (run.world.now, run.world.now + 16 * DAY);
         run.world.tick_at(later);
         wait(&mut bank, now, later);
-        let differences = differences(&balances(&run.world.bank), &balances(&bank));
+        let differences = differences(&unreturned(&run, &bank), &balances(&bank));
         prop_assert_eq!(differences, BTreeMap::new(), "later");
         Ok(())
     });
