@@ -146,6 +146,23 @@ fn late_signed_refund_cannot_exceed_a_disputed_sale() {
 }
 
 #[test]
+fn partly_paid_sale_keeps_its_refund_until_it_is_whole() {
+    at_a_bank(|bank, _| {
+        let ((shop, his), (mut asha, hers)) =
+            (open(bank, "Ravi", 1, 900, 900), open(bank, "Asha", 2, 900, 900));
+        let [first, second] = asha.pay_in_parts(&shop, [300, 200]);
+        bank.submit(&[first.item]);
+        let path = dispute(bank, &his, &first.id.to_string());
+        let refused = confirm(bank, &path, None);
+        assert_eq!(refused["code"], "not-refundable");
+        assert!(text(&refused["detail"]).contains("up to 3.00 INR"), "{refused}");
+        bank.submit(&[second.item]);
+        assert_eq!(confirm(bank, &path, None)["refund"]["amount_minor"], 500);
+        assert_eq!(balance(bank, &hers), 500);
+    });
+}
+
+#[test]
 fn dispute_counts_against_an_order_and_its_surplus() {
     at_a_bank(|bank, people| {
         let ([(shop, his), (online, _)], _) = online_sale(bank, &people);

@@ -24,6 +24,8 @@ use hundi_gateway_types::dto::effects::{Effect, EffectKind};
 use hundi_gateway_types::dto::refunds::NewRefund;
 use hundi_gateway_types::dto::risk::State;
 use hundi_journal::account::{Account, CustomerId};
+use hundi_journal::bank::Bank;
+use hundi_journal::state::EntryStatus;
 use hundi_ledger::id::Hash;
 use hundi_ledger::money::Currency;
 use hundi_service::money::{parse_currency, show};
@@ -91,7 +93,17 @@ pub(super) async fn plan(
         return nothing("this dispute is against the payer, so there is nothing to refund");
     }
     let sale = match paid.id.parse() {
-        Ok(entry) => offline(app, entry).await?,
+        Ok(entry) => {
+            let sale = offline(app, entry).await?;
+            if requested.is_none() && app.bank.ask(move |bank| awaits_parts(bank, &entry)).await? {
+                let detail = format!(
+                    "the payee has not been paid all parts of this sale, and a dispute refunds it only once: wait for the rest, or give an amount of up to {}",
+                    show(sale.left_minor, currency)
+                );
+                return Err(Problem::conflict(detail).with_code(ErrorCode::NotRefundable));
+            }
+            sale
+        }
         Err(_) => online(app, parse(&paid.id, "payment")?).await?,
     };
     if sale.left_minor == 0 {
@@ -147,6 +159,14 @@ async fn online(app: &Service, id: PaymentId) -> Result<Sale, Problem> {
         return Err(unpaid());
     }
     Ok(Sale { route: Route::Online(id), payer, left_minor })
+}
+
+/// Whether a part of a sale has not arrived, is undecided or is owed.
+fn awaits_parts(bank: &Bank, entry: &Hash) -> bool {
+    bank.sale(entry).is_some_and(|sale| {
+        !sale.missing().is_zero()
+            || sale.parts().iter().any(|it| !matches!(it.standing, EntryStatus::Decided(_)))
+    })
 }
 
 async fn offline(app: &Service, entry: Hash) -> Result<Sale, Problem> {
