@@ -2,6 +2,7 @@
 
 use crate::client::Api;
 use crate::command_line::{command, fails, json};
+use crate::counter::customer;
 use crate::desk::again::register;
 use crate::desk::newcomers::join;
 use crate::desk::{agree, deed, member};
@@ -117,6 +118,28 @@ fn import_sets_the_village_fills_gaps_and_names_differences() {
         assert!(text(&notes[0]).starts_with("the village stays \"सीतापुर\""), "{notes}");
         assert_eq!(bank.read(&path(1, "details"))["phone"], "+919876543212");
         assert_eq!(bank.read(&path(1, "village"))["village"], "सीतापुर");
+    });
+}
+
+#[test]
+fn import_refuses_a_second_account_for_the_same_name_and_phone() {
+    at_a_directory(|dir, bank, public| {
+        let (_, asha) = customer(bank, &public, "Asha Patil", "98765 43210", 0);
+        import(dir, "member,name,phone\n1,Usha Rao,9876543211\n");
+        // Asha has the number in her login, and Usha in her details.
+        for csv in
+            ["member,name,phone\n2,ASHA PATIL,9876543210\n", "name,phone\nUsha Rao,9876543211\n"]
+        {
+            let args = ["import", "csv", &write(dir, "again.csv", csv), "--no-invitations"];
+            let output = command(dir, &args).output().unwrap();
+            let shown = String::from_utf8(output.stdout).unwrap();
+            assert!(shown.contains("has the same name"), "{shown}");
+            assert_eq!(output.status.code(), Some(1));
+        }
+        let named = format!("member,name,phone,hundi account\n2,Asha Patil,9876543210,{asha}\n");
+        assert_eq!(import(dir, &named)["existing"], 1);
+        let others = "member,name,phone\n3,Ravi Patil,9876543210\n4,Usha Rao,9876543211\n";
+        assert_eq!(import(dir, others)["new"], 2);
     });
 }
 

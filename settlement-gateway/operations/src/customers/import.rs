@@ -162,7 +162,14 @@ async fn run(app: &Service, batch: &MemberBatch) -> Result<MemberBatchOutcome, P
         Err(problem) if problem.is_retryable() => return Err(problem),
         found => found.ok(),
     };
-    let context = Context { app, batch, currency, hasher: Hasher::load(app).await? };
+    // Read before the rows' keys, so that a member whom another gateway imports is no duplicate.
+    let people_by_phone = if batch.rows.iter().any(|it| it.phone.is_some()) {
+        app.with_db(customer_details::people_by_phone).await?
+    } else {
+        BTreeMap::new()
+    };
+    let hasher = Hasher::load(app).await?;
+    let context = Context { app, batch, currency, hasher, people_by_phone };
     let each = Vec::from_iter(batch.rows.iter().map(|row| plan_or_reject(&context, row)));
     let planned: Vec<Result<Plan, String>> =
         stream::iter(each).buffered(CONCURRENT_ROWS).try_collect().await?;

@@ -11,9 +11,10 @@ use hundi_gateway_payments::accounts::manage;
 use hundi_gateway_service::current_customer::find_open_account;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::{Service, random, validate};
-use hundi_gateway_storage::db::holders::Phone;
+use hundi_gateway_storage::db::customer_details::{self, Person};
+use hundi_gateway_storage::db::holders::{self, Phone};
 use hundi_gateway_storage::db::member_imports::{KEYS, STAGES, Stage, member_key};
-use hundi_gateway_storage::db::{InvitationId, invitations, notes, risk};
+use hundi_gateway_storage::db::{InvitationId, if_migrated, invitations, notes, risk};
 use hundi_gateway_storage::journal::AccountRow;
 use hundi_gateway_types::base::account_number::AccountNumber;
 use hundi_gateway_types::base::bounds::ACCOUNT_NAME_CHARS_MAX;
@@ -26,9 +27,12 @@ use hundi_node_runtime::village::VillageName;
 use hundi_rails::CoreAccount;
 use hundi_service::money::{parse_amount, parse_currency, show};
 use hundi_service::pasted::quoted;
+use std::collections::BTreeMap;
 
 /// Spreadsheets keep this many digits of a number, and turn the rest into zeros.
 const SPREADSHEET_DIGITS: usize = 15;
+/// More people than a family has. A number with more is a placeholder.
+const PEOPLE_PER_PHONE_MAX: usize = 50;
 
 pub(super) struct Context<'a> {
     pub(super) app: &'a Service,
@@ -36,6 +40,7 @@ pub(super) struct Context<'a> {
     /// The bank's only currency.
     pub(super) currency: Option<Currency>,
     pub(super) hasher: Hasher,
+    pub(super) people_by_phone: BTreeMap<String, Vec<Person>>,
 }
 
 pub(super) struct Plan {
@@ -205,6 +210,8 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
     let mut changes = Changes::new(&read, village);
     if known.is_some() {
         changes = app.with_db(move |db| changes.against(db, &account)).await?;
+    } else if recovered.is_none() && !read.phone.is_empty() {
+        check_no_duplicate(context, &read, row.currency).await?;
     }
     // A number that the member's record does not show must not lead to her either.
     let member_key = member_key.filter(|it| it.account.is_some() || !changes.has_other_number);
@@ -249,6 +256,47 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
         link,
         invite,
     })
+}
+
+/// Refuses a new member who has the name and phone number of an open account, unless a member
+/// number, savings account or currency tells them apart.
+async fn check_no_duplicate(
+    context: &Context<'_>,
+    read: &MemberValues,
+    currency: Currency,
+) -> Result<(), Problem> {
+    let sharing = context.people_by_phone.get(&read.phone).map_or(&[][..], Vec::as_slice);
+    let mut people = Vec::from_iter(sharing.iter().copied().take(PEOPLE_PER_PHONE_MAX));
+    let (phone, name, member) = (read.phone.clone(), read.name.clone(), &read.member);
+    let found = context.app.with_db(move |db| {
+        people.extend(if_migrated(holders::by_phone(db, &phone))?.map(|it| it.id));
+        let mut found = Vec::new();
+        for person in people {
+            for account in customer_details::accounts(db, &CustomerId(person))? {
+                let row = db.account(&account)?;
+                if row.is_some_and(|it| it.currency == currency && is_same_name(&it.name, &name))
+                    && notes::closed(db, &account)?.is_none()
+                {
+                    found.push((account, customer_details::for_account(db, &account)?));
+                }
+            }
+        }
+        Ok(found)
+    });
+    for (account, details) in found.await? {
+        let number = details.member_number;
+        if !number.is_empty() && !member.is_empty() && member_key(&number) != member_key(member)
+            || !read.savings.is_empty() && links::find(context.app, account).await?.is_some()
+        {
+            continue;
+        }
+        return Err(Problem::conflict(format!(
+            "account {} has the same name and phone number: put it into the column \"hundi \
+             account\", or leave out the phone number if this is somebody else",
+            AccountNumber::from_account(&account)
+        )));
+    }
+    Ok(())
 }
 
 /// Finds a savings account in the core, and checks that it is held in `name`.
