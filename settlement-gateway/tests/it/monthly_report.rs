@@ -91,7 +91,8 @@ fn month_ends_at_midnight_in_the_banks_time_zone() {
 #[test]
 fn complaints_count_as_they_stood_at_the_months_end() {
     near_month_end(|bank, _, last, go_to| {
-        let (_, account) = open(bank, "Asha", 1, 1, 1);
+        let opened = bank.ok("/v1/accounts", &json!({ "name": "Asha", "currency": "INR" }));
+        let account = text(&opened["account"]);
         let file = |is_complaint, due: Date| {
             let call = json!({ "text": "Why?", "is_complaint": is_complaint, "answer_by": due.to_string() });
             let filed = bank.ok(&format!("/v1/accounts/{account}/calls"), &call);
@@ -118,6 +119,13 @@ fn complaints_count_as_they_stood_at_the_months_end() {
         file(true, after);
         assert_eq!(counts(report(bank, "last")), ([0, 4, 2, 1], [2, 1]));
         assert_eq!(counts(this_month(bank)), ([2, 1, 2, 1], [1, 0]));
+
+        for action in ["close", "erase"] {
+            bank.ok(&format!("/v1/accounts/{account}/{action}"), &json!({}));
+        }
+        assert_eq!(bank.read("/v1/calls?all=true")["calls"], json!([]));
+        assert_eq!(counts(report(bank, "last")), ([0, 4, 2, 1], [2, 1]));
+        assert_eq!(counts(this_month(bank)), ([2, 1, 3, 1], [0, 0]));
     });
 }
 

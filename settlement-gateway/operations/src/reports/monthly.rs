@@ -85,8 +85,11 @@ async fn load(app: &Arc<Service>, month: &str) -> Result<MonthlyReport, Problem>
         }
     }
     let over_maximum = app.with_db(|db| risk::OVER_MAXIMUM.all(db)).await?;
-    // In this order, a complaint that is being answered is not missed. Its later copy wins.
-    let all = app.with_db(|db| Ok([complaints::waiting(db)?, complaints::answered(db)?].concat()));
+    // In this order, a complaint that is being answered or erased is not missed. Its last copy wins.
+    let all = app.with_db(|db| {
+        Ok([complaints::waiting(db)?, complaints::answered(db)?, complaints::OF_ERASED.all(db)?]
+            .concat())
+    });
     let all = BTreeMap::from_iter(all.await?.into_iter().map(|it| (it.id.clone(), it)));
     Ok(MonthlyReport {
         month: name(month.from),

@@ -173,8 +173,7 @@ async fn check_maximum(
         let rules = vec![RuleMatch { rule: Kind::Amount, text }];
         open_review(app, payer, &earlier, (entry.0, currency, total_minor), rules).await?;
     }
-    app.with_db(move |db| risk::OVER_MAXIMUM.add(db, &key, Some(payer.0), arrived_at).map(drop))
-        .await
+    app.with_db(move |db| risk::OVER_MAXIMUM.add(db, &key, None, arrived_at).map(drop)).await
 }
 
 /// Lists the reviews of an account's offline payments, unless one is open. An account has at most one

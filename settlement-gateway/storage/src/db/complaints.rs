@@ -1,5 +1,5 @@
 //! Customer support records: complaints, their answers, and declined payment attempts. All are
-//! deleted when the customer is erased.
+//! deleted when the customer is erased, except a complaint's dates.
 
 use super::collections::Collection;
 use super::rows::SqlStatement;
@@ -25,6 +25,8 @@ const REFUSALS: Collection<Refusal> = Collection::of("refusal");
 /// seconds.
 const WAITING: Collection<Call> = Collection::of("call");
 const ANSWERED: Collection<Call> = Collection::of("answered call");
+/// The complaints of erased customers, for the monthly report. They have only an ID and dates.
+pub const OF_ERASED: Collection<Call> = Collection::of("erased complaint");
 
 /// A support call or complaint, as stored.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -99,9 +101,29 @@ impl Outline {
                 answer,
                 payment: None,
             },
-            _ => return Ok(Vec::new()),
+            None => return self.answered_at.map_or(Ok(Vec::new()), |at| self.count_stmts(at)),
+            Some(_) => return Ok(Vec::new()),
         };
         save_stmts(&self.account, &restored)
+    }
+
+    /// Builds the statements that keep an erased customer's complaint in the monthly report.
+    fn count_stmts(&self, answered_at: u64) -> Result<Vec<SqlStatement>, StoreError> {
+        if !self.is_complaint {
+            return Ok(Vec::new());
+        }
+        let blank = |at| StaffNote { at, by: String::new(), text: String::new() };
+        let dates = Call {
+            id: self.id.clone(),
+            account: String::new(),
+            name: String::new(),
+            is_complaint: true,
+            said: blank(self.created_at),
+            answer_by: Some(self.answer_by.clone()),
+            answer: Some(blank(answered_at)),
+            payment: None,
+        };
+        Ok(vec![OF_ERASED.adding(self.id.as_bytes(), None, &dates)?])
     }
 }
 
@@ -241,6 +263,20 @@ pub fn answered_after(
 
 pub fn for_account(db: &dyn Database, account: &CustomerId) -> Result<Vec<Call>, StoreError> {
     Ok([WAITING.about(db, &account.0)?, ANSWERED.about(db, &account.0)?].concat())
+}
+
+/// Keeps the dates of the complaints of an account that is being erased. An open one ends `now`.
+pub(super) fn keep_dates(
+    db: &dyn Database,
+    account: &CustomerId,
+    now: u64,
+) -> Result<(), StoreError> {
+    for call in for_account(db, account)? {
+        if let Some(outline) = Outline::of(&call).filter(|it| it.is_complaint) {
+            db.change(&outline.count_stmts(outline.answered_at.unwrap_or(now))?)?;
+        }
+    }
+    Ok(())
 }
 
 /// Applies `change` to every declined payment.

@@ -111,6 +111,7 @@ pub fn erase(db: &dyn Database, all: &[ErasureTarget], now: u64) -> Result<(), S
     })?;
     for target in all {
         erase_metadata(db, target)?;
+        complaints::keep_dates(db, &target.account, now)?;
         super::consents::erase(db, target.account)?;
     }
     mandates::erase_areas(db, &accounts)?;

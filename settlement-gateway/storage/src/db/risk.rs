@@ -276,6 +276,7 @@ pub fn set_screening_cursor(db: &dyn Database, event: u64) -> Result<(), StoreEr
 }
 
 /// When each offline sale above the bank's maximum arrived, keyed by its place in its payer's log.
+/// It is not erased with the payer, because the monthly report counts it.
 pub const OVER_MAXIMUM: Collection<u64> = Collection::of("sale over maximum");
 
 pub fn place(db: &dyn Database, shop: &CustomerId) -> Result<Option<Place>, StoreError> {
