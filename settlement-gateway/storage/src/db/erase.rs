@@ -109,6 +109,7 @@ pub fn erase(db: &dyn Database, all: &[ErasureTarget], now: u64) -> Result<(), S
             refusal.to.clear();
         }
     })?;
+    super::external::cases::redact_unowned(db, |text| identity.redact(text))?;
     for target in all {
         erase_metadata(db, target)?;
         complaints::keep_dates(db, &target.account, now)?;

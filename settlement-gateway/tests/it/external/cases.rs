@@ -13,9 +13,9 @@ use calamine::{Reader, Xlsx};
 use hundi_gateway_runtime::config::rails::Rails;
 use hundi_gateway_types::base::clock::Clock;
 use hundi_kit::wait::wait_for;
-use hundi_rails::Status;
 use hundi_rails::simulator::Behaviour::{Normal, StayPending};
 use hundi_rails::simulator::Simulator;
+use hundi_rails::{Money, Status};
 use serde_json::{Value, json};
 use std::io::Cursor;
 
@@ -218,6 +218,24 @@ fn erased_case_notes_stay_erased() {
         assert_erased();
         assert_eq!(bank.staff.ok(&close, &json!({ "reason": "Repaid" }))["status"], "closed");
         assert_erased();
+    });
+}
+
+#[test]
+fn erasure_redacts_a_case_without_a_payment() {
+    at_bank(|bank| {
+        let new = json!({ "name": "Zqasha Patil", "currency": "INR" });
+        let opened = bank.staff.ok("/v1/accounts", &new);
+        let money = Money { currency: "INR".to_owned(), minor: 700 };
+        bank.providers.instant.receive("nobody@sandbox", money);
+        assert_eq!(bank.differences(), ["unknown_to_bank"]);
+        let case = case_path(&only_case(&bank.staff));
+        bank.staff.ok(&format!("{case}/close"), &json!({ "reason": "Repaid to Zqasha Patil" }));
+        for verb in ["close", "erase"] {
+            bank.act(&format!("/v1/accounts/{}/{verb}", text(&opened["account"])));
+        }
+        assert_eq!(bank.staff.read(&case)["reason"], "Repaid to (erased)");
+        assert!(!bank.staff.read("/v1/change-requests").to_string().contains("Zqasha"));
     });
 }
 

@@ -114,6 +114,9 @@ pub(super) fn redact(db: &dyn Database, accounts: &[CustomerId]) -> Result<Ident
         let body = parse(&it.body);
         body["guardian"].as_str().or(body["phone"].as_str()).is_some_and(|it| identity.includes(it))
     }));
+    // A rail case without a payment belongs to no customer, but its texts may name one.
+    let closings = mentioning(db, "/v1/rail-cases/")?.into_iter();
+    shared.extend(closings.filter(|it| parse(&it.answer)["payment"].is_null()));
     let shared = shared.into_iter().map(|it| (it.id, (it, false)));
     let all: BTreeMap<_, _> = shared.chain(own.into_iter().map(|it| (it.id, (it, true)))).collect();
     for (mut request, is_own) in all.into_values() {
@@ -241,7 +244,10 @@ fn redact_shared(value: &mut Value, ids: &[String], identity: &Identity) {
             match (name.as_str(), field) {
                 ("to_name", _) => !is_payee,
                 ("guardian" | "phone", Value::String(text)) => !identity.includes(text),
-                ("detail", Value::String(text)) => {
+                (
+                    "detail" | "description" | "payee" | "provider_message" | "reason",
+                    Value::String(text),
+                ) => {
                     identity.redact(text);
                     true
                 }

@@ -153,6 +153,26 @@ pub fn find(db: &dyn Database, id: RailCaseId) -> Result<Option<Noted>, StoreErr
     CASES.about(db, &id.0)?.pop().map(|it| Noted::load(db, it)).transpose()
 }
 
+/// Applies `redact` to the texts of the cases without a payment, which may name any customer.
+pub(crate) fn redact_unowned(
+    db: &dyn Database,
+    redact: impl Fn(&mut String),
+) -> Result<(), StoreError> {
+    for case in CASES.all(db)?.into_iter().filter(|it| it.payment.is_none()) {
+        let Some(old) = NOTES.get(db, &case.id.0)? else { continue };
+        let mut new = old.clone();
+        for text in
+            [&mut new.payee, &mut new.provider_message, &mut new.reason].into_iter().flatten()
+        {
+            redact(text);
+        }
+        if new != old {
+            NOTES.replace(db, &case.id.0, &old, &new)?;
+        }
+    }
+    Ok(())
+}
+
 /// Lists the open cases, oldest first.
 pub fn open(db: &dyn Database) -> Result<Vec<Case>, StoreError> {
     Ok(ACTIVE.all(db)?.into_iter().filter(Case::is_open).collect())
