@@ -12,7 +12,7 @@ use utoipa::ToSchema;
 #[serde(deny_unknown_fields)]
 pub struct OpenHold {
     /// 32 random hexadecimal digits that identify the bill. It is paid at most once, even if
-    /// several customers submit it. Any caller with the reference can read the hold's status.
+    /// several customers submit it. Only a payer, the payee or the creator can read the hold.
     pub reference: String,
     /// The number of this attempt to collect the split payment, starting at 0. To retry after all
     /// shares were refunded, pass the previous `attempt` plus one.
