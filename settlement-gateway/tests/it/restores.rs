@@ -274,8 +274,9 @@ impl Restored {
             *running = Some(running.take().unwrap_or_else(|| self.start(true)));
             return;
         }
-        let mut line = line.replace("/mnt/backup/bank", self.path("backup").to_str().unwrap());
-        line = line.replace("/mnt/disk2/operations", self.operations().to_str().unwrap());
+        let mut line =
+            line.replace("/mnt/second/hundi/backups/NEWEST", self.path("backup").to_str().unwrap());
+        line = line.replace("/mnt/second/hundi/operations", self.operations().to_str().unwrap());
         line = line.replace("/mnt/keys/hundi/", "");
         for name in ["village.hundi", "port.hundi", "accounts.json", "backup-key.txt"] {
             line = line.replace(name, self.path(name).to_str().unwrap());
