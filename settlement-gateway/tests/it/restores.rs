@@ -188,6 +188,28 @@ fn restore_recovers_grants_issued_after_backup() {
 }
 
 #[test]
+fn rebuild_asks_to_repeat_freezes_only_without_signed_records() {
+    for has_records in [true, false] {
+        let bank = Restored::new();
+        let (dir, file, process) = (bank.bank(), bank.path("backup"), bank.start(true));
+        let author = open(&connect(&dir), "Asha", 1, 1_000, 100).0.author.to_string();
+        json(&dir, &["backup", file.to_str().unwrap()]);
+        connect(&dir).ok("/v1/freezes", &json!({ "author": author }));
+        assert_eq!(process.terminate().unwrap(), Some(0));
+        bank.lose_all();
+        if !has_records {
+            fs::remove_file(bank.path("disk/operations.records")).unwrap();
+        }
+        json(&dir, &["rebuild", "--from-backup", file.to_str().unwrap()]);
+        let rebuilt = json(&dir, &["rebuild", "--operations", bank.operations().to_str().unwrap()]);
+        assert_eq!(rebuilt["tasks"].to_string().contains("Repeat the freezes"), !has_records);
+        let _process = bank.start(true);
+        let frozen = connect(&dir).read("/v1/status")["frozen"].take();
+        assert_eq!(frozen == json!([author]), has_records, "{frozen}");
+    }
+}
+
+#[test]
 fn rotated_operations_file_is_rewritten_in_full() {
     let mut bank = Restored::new();
     let (file, process) = (bank.operations(), bank.start(true));

@@ -209,9 +209,11 @@ pub fn from_records(
     let mut files = saved_marker.clone().map(|stale| stale.files).unwrap_or_default();
     files.extend(settings.operations_file().cloned());
     let files = import_operations_files(&mut accounts, files, &bank)?;
+    let collected = items.len();
     for file in &files {
         items.append(&mut records::read(file).map_err(read_failed(file))?);
     }
+    let has_records = items.len() > collected;
     let (days, mut replayed) = (accounts.closed_days(), accounts.records());
     let operations = accounts.files().to_vec();
     let (mut accounts, mut rows) = accounts.accounts(loaded.number)?;
@@ -299,7 +301,8 @@ pub fn from_records(
         // rebuild can no longer tell that the journal was out of date.
         if let Some(since) = known_until {
             tasks::cancel_pending(&*target.db, Clock::system().now())?;
-            let lost = tasks::Lost { since, has_operations_file: !operations.is_empty(), names };
+            let has_operations_file = !operations.is_empty();
+            let lost = tasks::Lost { since, has_operations_file, has_records, names };
             open_tasks.extend(tasks::checklist(&bank, settings, lost));
         }
         tasks::save(&*target.db, &open_tasks)?;

@@ -110,6 +110,8 @@ pub(super) struct Lost {
     /// Time up to which the old journal was complete, in Unix seconds.
     pub(super) since: u64,
     pub(super) has_operations_file: bool,
+    /// Whether the bank's signed records, which include its freezes, lay beside that file.
+    pub(super) has_records: bool,
     /// The number of accounts whose customer name was lost.
     pub(super) names: usize,
 }
@@ -138,9 +140,14 @@ pub(super) fn checklist(bank: &Bank, settings: &Settings, lost: Lost) -> Vec<Tas
     });
     let settings_lost =
         if lost.has_operations_file { "" } else { ", limits, village terms and risk settings" };
+    let freezes = if lost.has_operations_file && lost.has_records {
+        "Freezes were recovered: check only those of the last minutes before the loss".to_owned()
+    } else {
+        format!("Repeat the freezes{settings_lost} that staff decided after {since}")
+    };
     let decisions = format!(
-        "Repeat the freezes{settings_lost} that staff decided after {since}. Pending \
-         change requests were declined and unused invitations withdrawn: make them again if needed"
+        "{freezes}. Pending change requests were declined and unused invitations withdrawn: make \
+         them again if needed"
     );
     let rails =
         settings.has_rails().then(|| format!("Run `rail reconcile` for each day since {since}"));
