@@ -54,6 +54,10 @@ pub fn copy_dir(from: &Path, to: &Path) -> Result<()> {
     for entry in entries {
         let entry = entry?;
         let target = to.join(entry.file_name());
+        // A running program may be about to rename its next marker.
+        if entry.file_name() == "original.new" {
+            continue;
+        }
         if entry.file_type()?.is_dir() {
             copy_dir(&entry.path(), &target)?;
         } else if !is_store || entry.file_name() != restore_detection::FILE {

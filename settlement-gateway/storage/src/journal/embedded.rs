@@ -12,7 +12,7 @@ mod topics;
 
 use super::{
     AccountRow, JournalStore, Snapshot, StoreError, Unit, Visit, decode_account, decode_standing,
-    decode_standing_or_skip, format,
+    decode_standing_or_skip, format, restore_detection,
 };
 use crate::mirror::MirroredStore;
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -87,6 +87,8 @@ pub struct Embedded {
     chunks: RwLock<BTreeSet<u64>>,
     topics: RwLock<TopicIndex>,
     reads_ok: AtomicBool,
+    /// Whether anything was appended since the restore marker was last renewed.
+    has_grown: AtomicBool,
     /// Cursors that wait for the next commit, to save a disk sync. If a crash loses them, their
     /// payees are notified again.
     moved_cursors: Mutex<BTreeMap<PublicKey, Cursor>>,
@@ -114,6 +116,7 @@ impl Drop for Embedded {
         if let Err(error) = self.commit_cursors(&mut self.moved_cursors()) {
             tracing::warn!(%error, "cannot save cursors: payees may be notified twice");
         }
+        self.renew_marker();
     }
 }
 
@@ -154,6 +157,7 @@ impl Embedded {
             chunks: RwLock::default(),
             topics: RwLock::new(topics),
             reads_ok: AtomicBool::new(true),
+            has_grown: AtomicBool::new(false),
             moved_cursors: Mutex::default(),
             limit_requests: Mutex::default(),
         };
@@ -232,6 +236,16 @@ impl Embedded {
             self.store.commit(&part)?;
         }
         Ok(())
+    }
+
+    /// Makes older copies detectable even if they are restored over the same files.
+    fn renew_marker(&self) {
+        if self.has_grown.swap(false, Ordering::AcqRel)
+            && restore_detection::is_copy(self.store.dir()).is_ok_and(|it| !it)
+            && let Err(error) = restore_detection::mark(self.store.dir())
+        {
+            tracing::warn!(%error, "cannot mark the journal as the original");
+        }
     }
 
     fn moved_cursors(&self) -> MutexGuard<'_, BTreeMap<PublicKey, Cursor>> {
@@ -385,6 +399,7 @@ impl JournalStore for Embedded {
     }
 
     fn try_out(&self) -> Result<(), StoreError> {
+        self.renew_marker();
         self.store.repair_mirror()
     }
 
@@ -438,6 +453,7 @@ impl JournalStore for Embedded {
             })?;
         }
         *head = number;
+        self.has_grown.store(true, Ordering::Release);
         write(&self.chunks).extend(firsts);
         Ok(())
     }

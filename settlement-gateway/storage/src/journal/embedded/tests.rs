@@ -204,3 +204,28 @@ fn moved_cursor_is_stored_with_the_next_commit_or_on_closing() {
     drop(journal);
     assert_eq!(stored(&open()), Some(cursor(2).encode()));
 }
+
+#[test]
+fn copy_of_open_journal_is_detected_when_restored_in_place() {
+    let dir = tempfile::tempdir().unwrap();
+    let marker = dir.path().join(restore_detection::FILE);
+    let is_copy = || restore_detection::is_copy(dir.path()).unwrap();
+    for is_closed in [false, true] {
+        let journal = Embedded::open(dir.path(), NetworkId([0; 32])).unwrap();
+        restore_detection::mark(dir.path()).unwrap();
+        let copied = std::fs::read(&marker).unwrap();
+        // File systems date files in steps of up to 10 ms.
+        std::thread::sleep(std::time::Duration::from_millis(20));
+        let (number, change) = (1 + u64::from(is_closed), hundi_journal::event::Change::Resumed);
+        let events = vec![Event { number, at: 9, transactions: Vec::new(), change }];
+        journal.append(&Unit { events, ..Unit::default() }).unwrap();
+        if is_closed {
+            drop(journal);
+        } else {
+            journal.try_out().unwrap();
+        }
+        assert!(!is_copy());
+        std::fs::write(&marker, copied).unwrap();
+        assert!(is_copy());
+    }
+}
