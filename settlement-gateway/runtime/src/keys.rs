@@ -316,6 +316,11 @@ pub fn rotate_sealing(home: &Home, access: &Access) -> Result<SealingKey, KeysEr
     Keyring::open(home, access)?.generate_sealing(home)
 }
 
+/// Returns the public half of the HSM's newest sealing key, if the bank has an HSM.
+pub(crate) fn newest_sealing_in_hsm(home: &Home) -> Option<String> {
+    HsmFile::read(home).ok()??.sealing.into_iter().next()
+}
+
 /// Returns the public halves of the signing keys in a demo's key file, if there is one.
 pub(crate) fn held_in_file(home: &Home) -> Result<Vec<PublicKey>, HomeError> {
     if !home.dir().join("keys").join(BANK_FILE).exists() {

@@ -6,6 +6,7 @@ use clap::{Subcommand, ValueEnum};
 use hundi_gateway_runtime::config::settings::Settings;
 use hundi_gateway_runtime::keys::certificates::{self, Certified, CertifyError, Request, Role};
 use hundi_gateway_runtime::keys::{self, KeysError, Rotated};
+use hundi_gateway_runtime::recovery::files::BankFiles;
 use hundi_gateway_runtime::recovery::rebuild;
 use hundi_gateway_types::dto::vouchers::Sheets;
 use hundi_ledger::record::certificate::{Certificate, ROLE_ISSUE, ROLE_SETTLE};
@@ -72,6 +73,38 @@ pub(crate) enum RoleName {
 }
 
 pub(super) fn execute(dir: &Path, command: KeyCommand) -> Result<Report, Failure> {
+    let sources = match &command {
+        KeyCommand::Rotate { sources, .. } | KeyCommand::Retire { sources, .. } => sources.clone(),
+        _ => SettingsArgs::from_environment(),
+    };
+    let lists = || {
+        [certificates::CERTIFICATES_FILE, keys::HSM_FILE].map(|it| std::fs::read(dir.join(it)).ok())
+    };
+    let before = lists();
+    let mut report = apply(dir, command)?;
+    if lists() != before
+        && let Err(Failure { error, .. }) = store_change(dir, sources)
+    {
+        report.text +=
+            &format!("A restore would lack this change until a gateway starts: {error:#}\n");
+    }
+    Ok(report)
+}
+
+/// Copies changed lists of keys into the customer database, from which a restore takes them.
+fn store_change(dir: &Path, sources: SettingsArgs) -> Result<(), Failure> {
+    let home = Home::open(dir)?;
+    // A running gateway stores them during its checks.
+    match Client::find(&home).and_then(|it| it.get::<Value>("/v1/doctor")) {
+        Err(ClientError::Home(_) | ClientError::Unreachable { .. }) => {
+            let (settings, _) = sources.load_settings(&home, Vec::new())?;
+            BankFiles::save_pending_stopped(&home, &settings).map_err(super::rebuild::failure)
+        }
+        checked => checked.map(drop).map_err(Failure::from),
+    }
+}
+
+fn apply(dir: &Path, command: KeyCommand) -> Result<Report, Failure> {
     match command {
         KeyCommand::List => {
             let installed = certificates::load_installed(&Home::open(dir)?).map_err(failure)?;

@@ -276,6 +276,24 @@ fn hsm_outage_stops_gateway_without_data_loss() {
 
 #[test]
 #[ignore = "hsm: needs softhsm"]
+fn sealing_rotation_without_restart_is_restored() {
+    let scene = Scene::new();
+    scene.init(&[]);
+    let (process, file) = (scene.start(), scene.dir.join("hsm.json"));
+    assert_eq!(connect(&scene.dir).read("/v1/status")["keys_changed"], false);
+    let old = std::fs::read(&file).unwrap();
+    let rotated = scene.json(&scene.dir, &["key", "rotate", "sealing"]);
+    scene.json(&scene.dir, &["backup", &scene.path("backup")]);
+    assert_eq!(process.terminate().unwrap(), Some(0));
+    std::fs::write(&file, old).unwrap();
+    std::fs::remove_dir_all(scene.dir.join("journal")).unwrap();
+    scene.json(&scene.dir, &["rebuild", "--from-backup", &scene.path("backup")]);
+    let restored: Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
+    assert_eq!(restored["sealing"][0], rotated["sealing_key"]);
+}
+
+#[test]
+#[ignore = "hsm: needs softhsm"]
 fn lost_hsm_is_replaced_by_rotating_all_keys() {
     let scene = Scene::new();
     scene.init(&[]);

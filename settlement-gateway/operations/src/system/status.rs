@@ -4,6 +4,7 @@ use super::{protection, resume};
 use hundi_api::Done;
 use hundi_api::mesh::{Dial, Peer, Reach};
 use hundi_engine::Engine;
+use hundi_gateway_runtime::keys::HSM_FILE;
 use hundi_gateway_runtime::keys::certificates::CERTIFICATES_FILE;
 use hundi_gateway_runtime::telemetry::health::HealthSnapshot;
 use hundi_gateway_service::Service;
@@ -108,14 +109,17 @@ async fn status(Call { app, .. }: Call) -> Result<Status, Problem> {
     })
 }
 
-/// The certificates file as the gateway found it at its start.
+/// The certificates file and the HSM's file as the gateway found them at its start.
 #[derive(Debug, Default)]
 struct LoadedCertificates(OnceLock<Vec<u8>>);
 
-/// Whether the certificates file has changed since the first call, which must be at start-up.
+/// Whether a list of keys has changed since the first call, which must be at start-up.
 pub fn have_keys_changed(app: &Service) -> bool {
-    std::fs::read(app.deployment.dir.join(CERTIFICATES_FILE))
-        .is_ok_and(|now| *app.domain::<LoadedCertificates>().0.get_or_init(|| now.clone()) != now)
+    let contents = |name: &str| std::fs::read(app.deployment.dir.join(name));
+    contents(CERTIFICATES_FILE).is_ok_and(|mut now| {
+        now.extend(contents(HSM_FILE).unwrap_or_default());
+        *app.domain::<LoadedCertificates>().0.get_or_init(|| now.clone()) != now
+    })
 }
 
 pub async fn mesh(app: &Service) -> Result<Mesh, Problem> {

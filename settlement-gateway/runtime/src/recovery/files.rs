@@ -1,17 +1,19 @@
 //! Copies of the bank's non-secret files. Each start stores them in the customer database, so the
 //! mirror and every backup carry them.
 
-use super::rebuild::RebuildError;
+use super::rebuild::{RebuildError, Run};
 use super::restore::failed_at;
 use super::secrets;
+use super::target::Target;
+use crate::config::settings::Settings;
 use crate::keys::certificates::{CERTIFICATES_FILE, load_installed};
-use crate::keys::{HSM_FILE, SETTINGS_FILE};
+use crate::keys::{self, HSM_FILE, SETTINGS_FILE};
 use data_encoding::BASE64;
-use hundi_gateway_storage::db::Database;
 use hundi_gateway_storage::db::collections::Collection;
-use hundi_gateway_storage::journal::StoreError;
+use hundi_gateway_storage::db::{Database, if_migrated};
+use hundi_gateway_storage::journal::{JournalLocation, StoreError, restore_detection};
 use hundi_gateway_storage::mirror::{self, BankId};
-use hundi_gateway_storage::paths::db_file;
+use hundi_gateway_storage::paths::{db_file, journal_dir};
 use hundi_journal::input::Keys;
 use hundi_node_runtime::home::{Home, HomeError};
 use hundi_service::pasted;
@@ -57,17 +59,30 @@ impl BankFiles {
         }
     }
 
-    /// Stores the certificates in `dir`, so that a rotation or retirement survives the loss of that
-    /// directory before the next start.
+    /// Stores the certificates and the HSM's newest sealing key in `dir`, so that a rotation or
+    /// retirement survives the loss of that directory before the next start.
     pub fn save_pending(dir: &Path, db: &dyn Database) -> Result<(), StoreError> {
-        let installed = Home::open(dir).ok().and_then(|home| load_installed(&home).ok());
+        let Ok(home) = Home::open(dir) else { return Ok(()) };
+        let installed = load_installed(&home).ok();
         let Some((mut stored, installed)) = Self::load(db)?.zip(installed) else { return Ok(()) };
         let pending = Vec::from_iter(installed.iter().map(|it| BASE64.encode(&it.encode())));
-        if stored.pending != pending {
+        let sealing = keys::newest_sealing_in_hsm(&home).filter(|it| !stored.sealing.contains(it));
+        if stored.pending != pending || sealing.is_some() {
             stored.pending = pending;
+            stored.sealing.splice(0..0, sealing);
             db.change(&[STORED.forgetting(KEY), STORED.adding(KEY, None, &stored)?])?;
         }
         Ok(())
+    }
+
+    /// Like [`BankFiles::save_pending`], while no gateway runs. Leaves missing or copied books alone.
+    pub fn save_pending_stopped(home: &Home, settings: &Settings) -> Result<(), RebuildError> {
+        let is_local = settings.store() == JournalLocation::Directory;
+        if is_local && restore_detection::is_copy(&journal_dir(home))? {
+            return Ok(());
+        }
+        let target = Target::open(home, settings, keys::number(home)?, Run::Real)?;
+        Ok(if_migrated(Self::save_pending(home.dir(), &*target.db))?)
     }
 
     pub(crate) fn pending(&self) -> Vec<Vec<u8>> {

@@ -1,6 +1,6 @@
 //! A key's rotation survives the loss of the data directory, or its loss is reported.
 
-use super::{Bank, report};
+use super::Bank;
 use crate::command_line::json;
 use crate::gateway::{balance, open, until};
 
@@ -9,12 +9,12 @@ fn keep_only_keys(bank: &Bank) {
 }
 
 #[test]
-fn change_that_the_running_gateway_saw_is_restored() {
-    for change in [["key", "rotate", "issue"], ["key", "retire", "1"]] {
+fn key_change_without_restart_is_restored() {
+    let (rotate, retire) = (["key", "rotate", "issue"], ["key", "retire", "1"]);
+    for (change, is_running) in [(rotate, true), (retire, true), (rotate, false), (retire, false)] {
         let bank = Bank::new();
-        let (process, _) = bank.start();
+        let process = is_running.then_some(bank.start().0);
         json(&bank.dir, &change);
-        report(&bank.dir, &["doctor"]);
         let before = json(&bank.dir, &["key", "list"]);
         drop(process);
         keep_only_keys(&bank);
@@ -30,6 +30,8 @@ fn change_that_the_running_gateway_saw_is_restored() {
 fn lost_rotation_is_reported_until_it_is_repeated() {
     let bank = Bank::new();
     drop(bank.start());
+    // Without the books, the rotation cannot reach the mirror.
+    bank.shell("rm -r bank/journal");
     json(&bank.dir, &["key", "rotate", "settle"]);
     keep_only_keys(&bank);
     let restored = json(&bank.dir, &["restore", bank.mirror.to_str().unwrap()]);
