@@ -1,7 +1,9 @@
 //! Admission control: the operator's bearer token and limits on concurrent requests.
 
 use hundi_gateway_runtime::telemetry::health::Queue;
-use hundi_gateway_types::base::bounds::{IN_FLIGHT_BYTES_MAX, IN_FLIGHT_ITEMS_MAX};
+use hundi_gateway_types::base::bounds::{
+    ANONYMOUS_BYTES_MAX, IN_FLIGHT_BYTES_MAX, IN_FLIGHT_ITEMS_MAX,
+};
 use std::sync::Arc;
 use tokio::sync::Semaphore;
 use tokio_util::task::TaskTracker;
@@ -13,6 +15,8 @@ pub struct Admission {
     pub token: blake3::Hash,
     /// Limits the total size of offline payment uploads in progress, with one permit per byte.
     pub submission_bytes: Arc<Semaphore>,
+    /// Limits the part of `submission_bytes` that uploads without a valid token can hold.
+    pub anonymous_bytes: Semaphore,
     /// Limits how many uploaded offline payments are decoded in memory at once, with one permit
     /// each.
     pub decode_permits: Arc<Semaphore>,
@@ -28,6 +32,7 @@ impl Admission {
             in_flight: TaskTracker::new(),
             token,
             submission_bytes: submits,
+            anonymous_bytes: Semaphore::new(ANONYMOUS_BYTES_MAX),
             decode_permits: decodes,
         }
     }

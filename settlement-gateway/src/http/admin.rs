@@ -24,6 +24,8 @@ use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use hundi_gateway_runtime::bank::handle::AskBankError;
 use hundi_gateway_service::Service;
+use hundi_gateway_service::access::Access;
+use hundi_gateway_service::auth::bearer::authenticate_bearer;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_types::base::bounds::{
     JSON_BYTES_MAX, SUBMIT_BYTES_MAX, SUBMIT_BYTES_MIN, SUBMIT_TIME_MAX,
@@ -139,12 +141,17 @@ async fn track_in_flight(State(shared): App, request: Request, next: Next) -> Re
 
 /// Limits the memory and time that unauthenticated uploads of offline payments can use. Each upload
 /// reserves its `Content-Length` from a shared byte budget until it has been processed, and gets
-/// 503 if too little is left.
+/// 503 if too little is left. The last part of the budget needs a valid token.
 async fn limit_submissions(State(shared): App, mut request: Request, next: Next) -> Response {
     let declared_bytes = request.body().size_hint().upper().and_then(|bytes| bytes.try_into().ok());
     let bytes = declared_bytes.unwrap_or(usize::MAX).clamp(SUBMIT_BYTES_MIN, SUBMIT_BYTES_MAX);
     let submits = Arc::clone(&shared.admission.submission_bytes);
-    let Ok(permits) = submits.try_acquire_many_owned(permit_count(bytes)) else {
+    let share = shared.admission.anonymous_bytes.try_acquire_many(permit_count(bytes));
+    let token = guard::bearer(request.headers());
+    let is_admitted =
+        share.is_ok() || authenticate_bearer(&shared, token, Access::scoped(&[])).await.is_ok();
+    let permits = is_admitted.then(|| submits.try_acquire_many_owned(permit_count(bytes)));
+    let Some(Ok(permits)) = permits else {
         return Problem::unavailable("too many concurrent submissions: retry shortly")
             .into_response();
     };

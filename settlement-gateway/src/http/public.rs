@@ -42,7 +42,6 @@ use hundi_node::engine::limits::CROWD_MAX;
 use hundi_node::phone_listener::{PhoneListener, SOCKETS_MAX};
 use hundi_node::serve::sockets_max;
 use std::sync::Arc;
-use tokio::sync::Semaphore;
 
 /// Content Security Policy: no framing, no inline scripts and same-origin resources only, except
 /// for WebSockets on port 4250. The wallet uses those to reach a relay on the local network when
@@ -82,7 +81,7 @@ pub(crate) struct PublicListener {
     pub(crate) origin: String,
     pub(crate) page: Page,
     wallet_sockets: PhoneListener,
-    parcel_permits: Semaphore,
+    parcel_uploads: couriers::Uploads,
     passkeys: Passkeys,
     rate_limits: rate_limit::RateLimits,
 }
@@ -91,10 +90,7 @@ type PublicState = State<Arc<PublicListener>>;
 
 impl PublicListener {
     pub(crate) fn new(app: Arc<Service>, network: Network, origin: String, page: Page) -> Self {
-        let (listener, parcels) = (
-            PhoneListener::new(app.daemon.clone(), extra_phone_capacity()),
-            Semaphore::new(couriers::CONCURRENT_UPLOADS_MAX),
-        );
+        let listener = PhoneListener::new(app.daemon.clone(), extra_phone_capacity());
         let passkeys = Passkeys::new(&origin, "public_url");
         let callers = rate_limit::RateLimits::new(&app.state.config.programs, &app.clock);
         Self {
@@ -103,7 +99,7 @@ impl PublicListener {
             origin,
             page,
             wallet_sockets: listener,
-            parcel_permits: parcels,
+            parcel_uploads: couriers::Uploads::default(),
             passkeys,
             rate_limits: callers,
         }

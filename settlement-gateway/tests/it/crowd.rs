@@ -183,6 +183,7 @@ async fn overloaded_gateway_returns_503_and_loses_no_payments() {
                 waiting.push((begin(&address, &body), body));
             };
             assert!(problem["detail"].as_str().unwrap().contains("retry"), "{problem}");
+            assert_eq!(api.upload("/v1/entries", &late).0, 200, "a valid token still has room");
             let (begun, mut answered) = (waiting.len() as u64, 0);
             for (mut stream, body) in waiting {
                 let mut answer = String::new();

@@ -14,6 +14,8 @@ use hundi_ledger::record::item::Item;
 use hundi_node::container;
 use hundi_people::Person;
 use serde_json::{Value, json};
+use std::io::Write;
+use std::net::TcpStream;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 const BOX: &str = "192.168.4.1-0123456789abcdef0123";
@@ -69,6 +71,30 @@ fn courier_receives_records_only_for_payers_in_submitted_bundle() {
         assert!(is_answered(&parcel[..parcel.len() - 30]));
         assert_eq!(balance(bank, &shop), 1_700);
         audited(bank);
+    });
+}
+
+#[test]
+fn stalled_uploads_of_one_customer_block_no_other_courier() {
+    Setup::default().run(|bank, people| {
+        let [(slow, _), (courier, _)] =
+            [("Asha", 11), ("Babu", 12)].map(|(name, seed)| open(bank, name, seed, 1, 1));
+        let signed = |device: &Person| question(&people, device, "parcel");
+        let (address, mut stalled) = (people.base().strip_prefix("http://").unwrap(), Vec::new());
+        wait_for("a refusal", || {
+            let head = format!(
+                "POST /v1/parcel HTTP/1.1\r\nhost: {address}\r\nhundi-question: {}\r\ncontent-length: 1000000\r\n\r\n",
+                signed(&slow)
+            );
+            let mut stream = TcpStream::connect(address).unwrap();
+            stream.write_all(head.as_bytes()).unwrap();
+            stalled.push(stream);
+            (hand_in(&people, &signed(&slow), b"").0 == 503).then_some(())
+        });
+        let parcel = container::encode([&b"chai"[..]]).unwrap();
+        assert_eq!(hand_in(&people, &signed(&courier), &parcel).0, 200);
+        drop(stalled);
+        wait_for("room", || (hand_in(&people, &signed(&slow), &parcel).0 == 200).then_some(()));
     });
 }
 

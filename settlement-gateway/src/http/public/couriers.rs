@@ -9,6 +9,7 @@ use axum::extract::{FromRequest, Request, State};
 use hundi_gateway_payments::mail::answer_all;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::{Service, blocking};
+use hundi_journal::account::CustomerId;
 use hundi_ledger::id::Serial;
 use hundi_ledger::mail::{self, Envelope};
 use hundi_ledger::replica::Shelf;
@@ -17,14 +18,16 @@ use hundi_node::container;
 use hundi_node::engine::limits::{PARCEL_BYTES_MAX, PUBLISH_ITEMS_MAX};
 use hundi_node::engine::parcel::ParcelSubjects;
 use hundi_node::engine::{Control, Engine, ask};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
 /// Request body limit, in bytes: the largest batch of offline payments, plus 25% for framing.
 pub(super) const BYTES_MAX: usize = PARCEL_BYTES_MAX + PARCEL_BYTES_MAX / 4;
 /// Maximum number of batches of offline payments that can be uploaded concurrently.
-pub(super) const CONCURRENT_UPLOADS_MAX: usize = 16;
+const CONCURRENT_UPLOADS_MAX: usize = 16;
+/// One customer's share of them. The second lets a courier retry before a broken upload times out.
+const CUSTOMER_UPLOADS_MAX: usize = 2;
 /// Maximum number of signed messages per upload, given that each is at least 100 bytes long.
 const ITEMS_MAX: usize = PARCEL_BYTES_MAX / 100;
 /// Interval at which an upload checks whether the mesh node has what it waits for.
@@ -36,12 +39,41 @@ const WAIT_PER_ITEM: Duration = Duration::from_millis(2);
 /// The longest wait for the first limit of a device that has none. Some never get one.
 const FIRST_LIMIT_WAIT_MAX: Duration = Duration::from_secs(2);
 
+/// The customer behind each upload in progress.
+#[derive(Debug, Default)]
+pub(super) struct Uploads(Mutex<Vec<CustomerId>>);
+
+/// Counts one upload until it is dropped.
+struct Permit<'a>(&'a Uploads, CustomerId);
+
+impl Uploads {
+    fn try_acquire(&self, customer: CustomerId) -> Option<Permit<'_>> {
+        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let own = all.iter().filter(|it| **it == customer).count();
+        if all.len() >= CONCURRENT_UPLOADS_MAX || own >= CUSTOMER_UPLOADS_MAX {
+            return None;
+        }
+        all.push(customer);
+        Some(Permit(self, customer))
+    }
+}
+
+impl Drop for Permit<'_> {
+    fn drop(&mut self) {
+        let Self(uploads, customer) = *self;
+        let mut all = uploads.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(index) = all.iter().position(|it| *it == customer) {
+            all.swap_remove(index);
+        }
+    }
+}
+
 pub(super) async fn submit_parcel(
     State(public): PublicState,
     request: Request,
 ) -> Result<Vec<u8>, Problem> {
-    authenticate_upload(&public, request.headers(), "parcel").await?;
-    let place = public.parcel_permits.try_acquire().ok();
+    let customer = authenticate_upload(&public, request.headers(), "parcel").await?;
+    let place = public.parcel_uploads.try_acquire(customer);
     if place.is_none() {
         public.app.monitor.limits.count("parcel_uploads");
     }

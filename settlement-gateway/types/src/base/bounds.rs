@@ -18,10 +18,13 @@ pub const SUBMIT_BYTES_MAX: usize = 4 << 20;
 /// Maximum total size of payment uploads in flight, including queued ones. Uploading needs no
 /// authentication, so this and [`IN_FLIGHT_ITEMS_MAX`] bound the memory that anonymous clients can
 /// use.
-pub const IN_FLIGHT_BYTES_MAX: usize = 64 << 20;
+pub const IN_FLIGHT_BYTES_MAX: usize = ANONYMOUS_BYTES_MAX + 2 * SUBMIT_BYTES_MAX;
 
-/// Minimum size that a payment upload counts for in the 64 MiB memory budget, to cover its
-/// connection buffers. This caps concurrent uploads at 1,024.
+/// The part of [`IN_FLIGHT_BYTES_MAX`] that uploads without a valid token can hold.
+pub const ANONYMOUS_BYTES_MAX: usize = 64 << 20;
+
+/// Minimum size that a payment upload counts for in the memory budget, to cover its
+/// connection buffers. This caps concurrent anonymous uploads at 1,024.
 pub const SUBMIT_BYTES_MIN: usize = 64 << 10;
 
 /// Maximum decoded records, such as offline payments, in memory across all HTTP uploads, at about 1
@@ -185,7 +188,7 @@ pub const STATEMENT_LINES_MAX: usize = 1_000;
 pub const ACCOUNT_NAME_CHARS_MAX: usize = 256;
 
 const _: () = assert!(SUBMIT_ITEMS_MAX <= IN_FLIGHT_ITEMS_MAX);
-const _: () = assert!(SUBMIT_BYTES_MAX <= IN_FLIGHT_BYTES_MAX);
+const _: () = assert!(SUBMIT_BYTES_MAX <= ANONYMOUS_BYTES_MAX);
 const _: () = assert!(BATCH_BYTES_MAX + (1 << 20) < hundi_node_runtime::store::BATCH_BYTES_MAX);
 const _: () =
     assert!(hundi_journal::limits::EVENT_BYTES_MAX < hundi_node_runtime::store::VALUE_BYTES_MAX);
