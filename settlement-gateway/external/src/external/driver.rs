@@ -166,6 +166,8 @@ async fn consult_rail(
         Some(observation) => observation,
         None => observe(app, state, &mut details).await,
     };
+    details.has_reached_core |= state.is_savings()
+        && matches!(&observation, Observation::Report(it) if it.report.status == hundi_rails::Status::Pending);
     let can_resend = is_on
         && !details.destinations.is_empty()
         && (!state.is_savings() || Box::pin(savings::is_still_wanted(app, state)).await?);
@@ -181,9 +183,10 @@ async fn consult_rail(
         now: app.clock.now(),
         review_after_seconds: app.rails.review_after_seconds,
         can_resend,
-        is_unlinked: state.is_savings()
-            && !can_resend
-            && Box::pin(savings::derive_details(app, state)).await?.is_none(),
+        is_final_send: details.has_reached_core
+            || state.is_savings()
+                && !can_resend
+                && Box::pin(savings::derive_details(app, state)).await?.is_none(),
     };
     if details != before {
         save(app, state, details).await?;
@@ -211,6 +214,7 @@ async fn save(app: &Service, state: &State, mut details: Details) -> Result<(), 
         // fine, but keep any checkout URL and errors.
         let Some(stored) = DETAILS.get(db, &key)? else { return Ok(()) };
         details.checkout_url = details.checkout_url.or(stored.checkout_url.clone());
+        details.has_reached_core |= stored.has_reached_core;
         for error in &stored.provider_errors {
             details.add_error(error.clone());
         }

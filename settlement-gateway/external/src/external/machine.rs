@@ -64,8 +64,9 @@ pub(super) struct Context {
     /// Whether the payment can be resubmitted. False if staff have disabled the provider, or a
     /// restore from backup has lost the payee's details.
     pub(super) can_resend: bool,
-    /// Whether it is a transfer whose link to savings has ended, which is never sent again.
-    pub(super) is_unlinked: bool,
+    /// Whether it is a transfer that is never sent again: its link to savings has ended, or the core
+    /// has had it, so that only a deletion there can make it unknown.
+    pub(super) is_final_send: bool,
 }
 
 /// Whether a response from the provider can still change the payment's status. That includes
@@ -155,7 +156,7 @@ fn wait_for_core(state: &State, observation: &Observation, context: Context) -> 
             Step::Review(Reason::Unconfirmed)
         }
         Observation::NotFound
-            if context.is_unlinked && since(state.changed_micros) >= RESEND_AFTER_SECONDS =>
+            if context.is_final_send && since(state.changed_micros) >= RESEND_AFTER_SECONDS =>
         {
             Step::Review(Reason::Unconfirmed)
         }
@@ -244,7 +245,7 @@ mod tests {
 
     fn at(now: u64, state: &State, observation: &Observation) -> Step {
         let context =
-            Context { now, review_after_seconds: HOUR, can_resend: true, is_unlinked: false };
+            Context { now, review_after_seconds: HOUR, can_resend: true, is_final_send: false };
         decide(state, observation, context)
     }
 

@@ -177,6 +177,11 @@ impl CoreSimulator {
         self.shared.books().decide_all(approve)
     }
 
+    /// Deletes the transfers that await approval, as Fineract lets a checker do.
+    pub fn delete_waiting(&self) {
+        self.shared.books().delete_waiting();
+    }
+
     /// Undoes a transfer, as a teller does. Returns false unless it has succeeded, or if that would
     /// overdraw the account.
     pub fn undo(&self, reference: &str) -> bool {

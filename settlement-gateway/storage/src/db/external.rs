@@ -117,6 +117,10 @@ pub struct Details {
     /// The providers' distinct refusals and errors, oldest first. Later answers do not replace them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub provider_errors: Vec<String>,
+    /// Whether the core has reported this savings transfer as pending. If it later has no record,
+    /// somebody has deleted it there.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_reached_core: bool,
 }
 
 impl Details {

@@ -118,6 +118,21 @@ fn staff_cannot_fail_a_transfer_that_awaits_the_cores_checker() {
 }
 
 #[test]
+fn transfer_that_the_cores_checker_deletes_needs_review_and_is_not_resent() {
+    at_core(Front::Fineract, "", |bank| {
+        let amina = bank.member(1);
+        bank.core.set_approvals(true);
+        let waiting = transfer(&amina.api, "to_savings", 700).1;
+        assert_eq!(bank.refresh_after(31, &waiting)["status"], "pending");
+        bank.core.delete_waiting();
+        bank.core.set_approvals(false);
+        assert_eq!(bank.outcome(&waiting), "needs_review");
+        bank.staff.ok(&format!("{}/resolve", path(&waiting)), &json!({ "outcome": "failed" }));
+        assert_eq!(bank.balances(&amina, 1), [FUNDS, SAVINGS]);
+    });
+}
+
+#[test]
 fn daily_cap_holds_under_a_race_and_pause_stops_pulls() {
     at_core(Front::Fineract, "from_savings_day_max = { INR = 100 }\n", |bank| {
         let amina = &bank.member(1).api;

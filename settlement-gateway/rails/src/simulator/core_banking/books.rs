@@ -364,6 +364,17 @@ impl Books {
         waiting.len()
     }
 
+    /// Rejects the waiting commands, and forgets their keys and their rows in the accounts' logs.
+    pub(super) fn delete_waiting(&mut self) {
+        let commands = &self.commands;
+        let is_kept = |id: &usize| commands[*id - 1].outcome != Outcome::Waiting;
+        self.keys.retain(|_, id| is_kept(id));
+        for account in &mut self.accounts {
+            account.commands.retain(is_kept);
+        }
+        self.decide_all(false);
+    }
+
     pub(super) fn undo(&mut self, reference: &str) -> bool {
         let Some(Command { id, work: Work::Transfer(transfer), outcome: Outcome::Done, .. }) =
             self.find_transfer(reference)
