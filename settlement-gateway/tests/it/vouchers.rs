@@ -3,12 +3,14 @@
 mod cancellation;
 
 use crate::client::Api;
+use crate::command_line;
 use crate::counter::customer;
 use crate::desk::{agree, deed, member};
 use crate::events::{all, text};
-use crate::gateway::{DAY, advance, at_a_bank, balance, open, until};
+use crate::gateway::{DAY, Setup, advance, at_a_bank, balance, init, open, until};
 use hundi_ledger::id::NetworkId;
-use hundi_ledger::voucher::{Claim, Code, key_of};
+use hundi_ledger::record::sign;
+use hundi_ledger::voucher::{Claim, Code, Voucher, key_of};
 use hundi_people::Person;
 use serde_json::{Value, json};
 
@@ -42,6 +44,44 @@ fn sheet(bank: &Api, account: &str, count: u16) -> (String, Vec<Value>) {
     let path = format!("/v1/vouchers/{}", issued["sheet"]);
     let printed = bank.ok(&format!("{path}/print"), &json!({}));
     (path, printed["vouchers"].as_array().unwrap().clone())
+}
+
+#[test]
+fn retired_key_leaves_genuine_vouchers_payable_and_forged_ones_not() {
+    let parent = tempfile::tempdir().unwrap();
+    let dir = parent.path().join("bank");
+    let (home, mut before) = (init(&dir), None);
+    Setup::default().run_in(
+        &home,
+        Box::new(|gateway, _| {
+            let (_, from) = open(&gateway.api, "Asha", 10, 50_000, 1);
+            before = Some((sheet(&gateway.api, &from, 3).1, open(&gateway.api, "Ravi", 11, 1, 1)));
+        }),
+    );
+    let (vouchers, (shop, account)) = before.unwrap();
+    command_line::json(&dir, &["key", "retire", "1"]);
+    Setup::default().run_in(
+        &home,
+        Box::new(|gateway, people| {
+            let bank = &gateway.api;
+            let (network, Code::Paper(real, _)) = read(bank, &vouchers[2]["code"]) else {
+                panic!()
+            };
+            assert_eq!(real.certificate, 1);
+            let thief = key_of(&[7; 16]);
+            let forged = Voucher { key: thief.public(), ..Voucher::clone(&real) };
+            let forged = sign(&network, forged, &thief).unwrap().into_inner();
+            let [forged, unendorsed] = [forged, real]
+                .map(|it| Code::Claim(Claim::sign(&network, it, shop.author, &thief)).text());
+            let claims = [forged, unendorsed, claim(bank, &vouchers[0], &shop)];
+            assert_eq!(hand_in(bank, &people, &shop, &claims), ["paid"]);
+            bank.ok(
+                "/v1/vouchers/take",
+                &json!({ "account": account, "code": vouchers[1]["code"] }),
+            );
+            assert_eq!(balance(bank, &account), 20_000);
+        }),
+    );
 }
 
 #[test]

@@ -11,7 +11,7 @@ use hundi_gateway_storage::db::vouchers::{self, Sheet, id};
 use hundi_gateway_types::dto::vouchers::Voucher as VoucherResponse;
 use hundi_journal::input::Keys;
 use hundi_ledger::id::{AuthorId, PublicKey};
-use hundi_ledger::record::{VERSION, sign};
+use hundi_ledger::record::{Signed, VERSION, sign};
 use hundi_ledger::seal::Shared;
 use hundi_ledger::voucher::{Answer, Code, Number, Outcome, Voucher, key_of};
 use hundi_service::money::{parse_currency, plain_digit};
@@ -164,6 +164,31 @@ pub(super) async fn sign_vouchers(
             })
         };
         sheet.numbers().map(code).collect()
+    })
+    .await
+}
+
+/// Signs a voucher under the current key, if its sheet confirms its terms and its key. The thief of
+/// an issuing key cannot derive a voucher's secret, so the old signature is not needed.
+pub(super) async fn sign_again(
+    app: &Service,
+    sheet: Sheet,
+    old: Voucher,
+) -> Result<Option<Signed<Voucher>>, Problem> {
+    let (epoch, network) = (epoch(app).await?, app.network);
+    with_keys(app, move |keys| {
+        let key = sheet.bound_to.map(PublicKey).or_else(|| {
+            let source = root_secret(keys, &sheet.key).ok()?;
+            Some(key_of(&secrets(&source, &sheet, old.number).0).public())
+        });
+        let is_issued = key == Some(old.key)
+            && (old.amount.minor(), old.until) == (sheet.each_minor, seconds(sheet.until))
+            && parse_currency(&sheet.currency).is_ok_and(|it| it == old.currency);
+        if !is_issued {
+            return Ok(None);
+        }
+        let voucher = Voucher { certificate: keys.issue_certificate, epoch, ..old };
+        Ok(Some(sign(&network, voucher, &*keys.issue).map_err(Problem::internal)?.into_inner()))
     })
     .await
 }

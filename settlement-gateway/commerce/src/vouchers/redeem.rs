@@ -30,7 +30,9 @@ use hundi_journal::hold::{Actor, Ending, HoldError};
 use hundi_journal::input::{Operation, OperationKind};
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::trust::Trust;
-use hundi_ledger::voucher::{Claim, Code, KEPT_SECONDS, Number, Outcome, VoucherCodeError};
+use hundi_ledger::voucher::{
+    Claim, Code, KEPT_SECONDS, Number, Outcome, Voucher, VoucherCodeError,
+};
 use serde_json::json;
 use std::time::Duration;
 
@@ -242,6 +244,28 @@ async fn trust(app: &Service) -> Result<Trust, Problem> {
     Ok(app.daemon.ask(|engine, _| engine.replica().trust().clone()).await?)
 }
 
+/// Reads a code without verifying it. A genuine voucher whose certificate has been retired gets a
+/// current signature, so that its holder, or a shop that has accepted it, is still paid.
+async fn read_code(
+    app: &Service,
+    trust: &Trust,
+    text: &str,
+) -> Result<Result<Code, VoucherCodeError>, Problem> {
+    let mut code = Code::read(&app.network, text);
+    if let Ok(Code::Paper(voucher, _) | Code::Claim(Claim { voucher, .. })) = &mut code {
+        let old = Voucher::clone(voucher);
+        let is_retired =
+            trust.of(app.number).any(|it| it.number == old.certificate && it.is_retired());
+        if is_retired
+            && let Some(sheet) = sheet_of(app, old.number).await?
+            && let Some(signed) = codes::sign_again(app, sheet, old).await?
+        {
+            *voucher = signed;
+        }
+    }
+    Ok(code)
+}
+
 /// Finds the batch (sheet) that a voucher was issued in. Returns `None` if the voucher is unknown.
 async fn sheet_of(
     app: &Service,
@@ -268,14 +292,14 @@ pub async fn redeem_claims(
     texts: &str,
 ) -> Result<ClaimResponses, Problem> {
     let channel = if texts.starts_with(AT_TILL) { Channel::AtTill } else { Channel::Offline };
-    let (trust, bank, texts) = (trust(app).await?, app.number, texts.to_owned());
+    let (trust, bank, mut codes) = (trust(app).await?, app.number, Vec::<Code>::new());
+    for text in texts.split_whitespace().take(CLAIMS_MAX) {
+        codes.extend(read_code(app, &trust, text).await?.ok());
+    }
     let read = hundi_gateway_service::blocking(move || {
-        let codes = texts
-            .split_whitespace()
-            .take(CLAIMS_MAX)
-            .filter_map(|it| Code::read(&trust.network().id(), it).ok());
         let claim = |code: Code| if let Code::Claim(claim) = code { Some(claim) } else { None };
-        codes.filter(|it| it.verify(&trust, bank).is_ok()).filter_map(claim).collect::<Vec<Claim>>()
+        codes.retain(|it| it.verify(&trust, bank).is_ok());
+        Vec::from_iter(codes.into_iter().filter_map(claim))
     });
     let (mut answers, mut alert_recipients) = (Vec::new(), vec![(account, Some(phone), None)]);
     for claim in read.await? {
@@ -407,7 +431,8 @@ async fn resolve_code(
     }
     let (trust, unfit) =
         (trust(app).await?, |why| Problem::conflict(why).with_code(ErrorCode::VoucherUnfit));
-    let code = Code::read(&app.network, text)
+    let code = read_code(app, &trust, text)
+        .await?
         .and_then(|it| it.verify(&trust, app.number).map(|()| it))
         .map_err(unfit)?;
     let Code::Paper(voucher, _) = code else { return Err(unfit(VoucherCodeError::OtherShop)) };
