@@ -185,3 +185,22 @@ fn history_joins_parts_counts_refunds_and_drops_what_a_restored_bank_has_lost() 
     );
     assert_eq!(news["events"][1]["payment"]["returned_minor"], 0);
 }
+
+#[test]
+fn history_joins_the_parts_of_a_sale_from_another_bank() {
+    let (mut shop, _) = sale(json!({ "amount_minor": 300 }));
+    let [first, second, single, refund] = ["a", "b", "c", "d"].map(|it| it.repeat(64));
+    let of = |id: &str, kind: &str| json!({ "other": null, "payment_id": id, "kind": kind });
+    let lines = [
+        line(&refund, "in", 50, of(&first, "refund")),
+        line(&single, "in", 100, of(&single, "payment")),
+        line(&second, "in", 200, of(&first, "payment")),
+        line(&first, "in", 500, of(&first, "payment")),
+    ];
+    refresh(&mut shop, json!(lines));
+    let history: Value = shop.get(&format!("{PAY}?source=account"));
+    let rows = history["payments"].as_array().unwrap().iter();
+    let rows = Value::from_iter(rows.map(|it| json!([it["id"], it["amount_minor"]])));
+    assert_eq!(rows, json!([[refund, 50], [single, 100], [first, 700]]));
+    assert_eq!(shop.get::<Value>(&format!("{PAY}/{second}"))["amount_minor"], 700);
+}

@@ -113,7 +113,7 @@ pub(crate) fn find(
         let line = lines::get(engine, id).or_else(by_payment_id)?;
         // Unless it has parts, only the lines that mention it are needed, for its refunds.
         let id = lines::id(&line);
-        AccountRows::read(&device, if may_be_part(&line) { "" } else { id }).find(id)
+        AccountRows::read(&device, if sale_of(&line).is_some() { "" } else { id }).find(id)
     };
     own_row(&device, id).or_else(from_account).ok_or_else(|| {
         Refusal::missing(format!("payment {id} was not found on this device: see its history"))
@@ -135,10 +135,15 @@ pub(crate) fn paid_from_account(engine: &Engine, request: &PaymentRequest) -> Op
     Some(Leg::new(lines::id(line).to_owned(), whole.total_minor, waits_for))
 }
 
-/// Whether a line is an offline entry whose request may be paid in parts.
-fn may_be_part(line: &Value) -> bool {
-    line["request"].as_str().is_some_and(|it| it.starts_with(SALE_IN_PARTS))
-        && lines::id(line).len() == lines::ENTRY_ID_LENGTH
+/// Returns what the parts of an offline sale have in common, if the line may be such a part.
+fn sale_of(line: &Value) -> Option<(String, String)> {
+    if lines::is_cleared(line) {
+        // Another bank names neither payer nor request. A refund has the ID of the refunded payment.
+        let id = text(&line["payment_id"]).filter(|_| line["kind"] == "payment")?;
+        return Some((id, String::new()));
+    }
+    let request = text(&line["request"]).filter(|it| it.starts_with(SALE_IN_PARTS));
+    text(&line["other"]).zip(request).filter(|_| lines::id(line).len() == lines::ENTRY_ID_LENGTH)
 }
 
 fn own_row(device: &DeviceView<'_>, id: &str) -> Option<WalletPayment> {
@@ -221,9 +226,8 @@ impl AccountRows {
             if lines::is_own(device, &line) {
                 continue;
             }
-            let sale = may_be_part(&line).then(|| text(&line["other"]).zip(text(&line["request"])));
             let next = rows.payments.len();
-            let at = sale.flatten().map_or(next, |it| *sales.entry((it, state)).or_insert(next));
+            let at = sale_of(&line).map_or(next, |it| *sales.entry((it, state)).or_insert(next));
             rows.places.push((lines::id(&line).to_owned(), at));
             match rows.payments.get_mut(at) {
                 Some(parts) => parts.push(line),
