@@ -23,5 +23,6 @@ mod platform;
 mod rounds;
 mod schedule;
 mod self_test;
+mod vouchers;
 
 pub use app::App;

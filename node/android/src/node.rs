@@ -47,6 +47,8 @@ pub(crate) struct Node {
     pub(crate) schedule: Mutex<Schedule>,
     /// Version code of the app that the bank offers, or 0.
     pub(crate) offered_version: AtomicU64,
+    /// The voucher claims that await the bank, or `None` if the page may have changed them.
+    pub(crate) open_claims: Mutex<Option<Vec<Value>>>,
     incidents: Mutex<Incidents>,
     /// The running device, if any. The lock also guards creating, opening and removing the wallet's
     /// directory, and access to the UI's stored records.
@@ -91,6 +93,7 @@ impl Node {
             shared,
             schedule,
             offered_version: AtomicU64::new(0),
+            open_claims: Mutex::default(),
             incidents,
             device,
         }
@@ -178,6 +181,7 @@ impl Node {
                 let request = serde_json::from_value(body).map_err(Refusal::input)?;
                 let _exclusive = self.device.lock().await;
                 let records = page_store::handle(&self.settings.dir, &self.key, &request);
+                *lock(&self.open_claims) = None;
                 Ok(
                     json!({ "records": records.map_err(|error| unavailable(&self.settings, error))? }),
                 )

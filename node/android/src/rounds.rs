@@ -2,12 +2,12 @@
 //! for the duration of each round.
 
 use crate::app::lock;
-use crate::background;
 use crate::device::Device;
 use crate::node::Node;
 use crate::notifications::Preferences;
 use crate::platform::Facts;
 use crate::schedule::{Situation, Work};
+use crate::{background, vouchers};
 use hundi_node::daemon::Peer;
 use hundi_node::engine::control::UplinkDemand;
 use std::sync::Arc;
@@ -38,8 +38,11 @@ pub(crate) async fn pending_work(device: &Device) -> Work {
 }
 
 async fn situation(node: &Node, device: &Device, facts: &Facts) -> Situation {
+    let mut work = pending_work(device).await;
+    work.has_own |=
+        !facts.foreground && vouchers::open_claims(node).iter().any(|it| it["is_own"] == true);
     Situation {
-        work: pending_work(device).await,
+        work,
         carry: Preferences::load(&node.settings.dir).carry,
         is_charging: facts.charging,
         saves_battery: facts.battery_saver,
@@ -63,7 +66,10 @@ pub(crate) async fn run(node: &Arc<Node>) -> u64 {
     let Ok(Some(device)) = node.device().await else { return FALLBACK_S };
     if !node.facts().foreground {
         let is_mesh_round = lock(&node.schedule).begin_round();
-        drop(timeout(ROUND_MAX, round(node, &device, is_mesh_round)).await);
+        let work = async {
+            tokio::join!(round(node, &device, is_mesh_round), vouchers::submit(node, &device));
+        };
+        drop(timeout(ROUND_MAX, work).await);
         node.client.close_idle_connections();
         let has_reached_bank = device.bank.is_online() || device.bank.is_resting();
         lock(&node.schedule).end_round(is_mesh_round, has_reached_bank);

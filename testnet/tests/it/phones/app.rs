@@ -406,6 +406,29 @@ fn app_refuses_to_spend_voucher_twice_even_after_crash() {
 
 #[test]
 #[ignore = "quick: needs page"]
+fn background_app_submits_vouchers_in_order_of_rank() {
+    let bank = Counter::open().unwrap();
+    let [asha, ravi, lata] = ["Asha", "Ravi", "Lata"].map(|name| Phone::joined(&bank, name));
+    let from = &asha.account()["account"];
+    let order = json!({ "from": from, "amount_minor": 5_000, "expires_s": 86_400 });
+    let text = &asha.online("/v1/vouchers", "gift", &order)["vouchers"][0]["code"];
+    // A box has ranked Lata first. Ravi's page stores both claims, and is closed.
+    let claims = [(&ravi, 1), (&lata, 0)].map(|(shop, rank)| {
+        let mut claim = shop.post("/v1/vouchers/take", json!({ "text": text, "currency": "INR" }));
+        (claim["id"], claim["rank"]) = (json!(format!("claim {rank}")), json!(rank));
+        claim["is_own"] = json!(rank == 1);
+        claim
+    });
+    ravi.post("/app/store", json!({ "table": "claims", "put": claims }));
+    until("the first shop is paid", || {
+        ravi.post("/app/wake", json!({}));
+        lata.account()["balance_minor"] == 405_000
+    });
+    assert_eq!(ravi.account()["balance_minor"], 400_000);
+}
+
+#[test]
+#[ignore = "quick: needs page"]
 fn audit_command_accepts_config_without_public_listen_address() {
     let bank = Counter::open().unwrap();
     let settings = "android_app = \"apk\"\npublic_url = \"https://pay.example.org\"\n";
