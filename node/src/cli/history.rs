@@ -5,6 +5,7 @@ use super::wallet::daemon_time;
 use hundi_api::Done;
 use hundi_api::app::Refresh;
 use hundi_api::cover::{CoveredHistory, CoveredPayment};
+use hundi_api::mesh::Status;
 use hundi_api::payment::{PaymentStatus, StatusReason};
 use hundi_api::phone_wallet::Phone;
 use hundi_ledger::money::Currency;
@@ -27,6 +28,8 @@ pub(super) fn history(client: &Client, is_own_json: bool) -> Result<Report, Fail
     }
     let history: Response<CoveredHistory> = client.get("/v1/wallet/payments")?;
     let (now, mut shown) = (daemon_time(client), String::new());
+    let is_unjoined = client.get::<Option<Phone>>("/v1/phone").is_ok_and(|it| it.is_none());
+    let unjoined = if is_unjoined { client.get::<Status>("/v1/status")?.author } else { None };
     // Hide the entries that the device signs automatically to renew its offline limit.
     for covered in history.payments.iter().filter(|it| it.payment.asked_minor != Some(0)) {
         let row = &covered.payment;
@@ -45,7 +48,7 @@ pub(super) fn history(client: &Client, is_own_json: bool) -> Result<Report, Fail
             None if row.asked_minor.is_none() => row.kind.clone(),
             None => "limit request".to_owned(),
         };
-        let (state, note) = describe_state(covered);
+        let (state, note) = describe_state(covered, unjoined.as_deref());
         let refunded = (row.returned_minor > 0)
             .then(|| format!("{} refunded", money::show(row.returned_minor, currency)));
         let notes = note.map(str::to_owned).into_iter().chain(refunded);
@@ -88,10 +91,18 @@ fn describe_cover(covered: &CoveredPayment, currency: Currency, now: u64) -> Vec
     guarantee.into_iter().chain(shortfall).collect()
 }
 
-/// Returns the state to show for a payment, and any explanation.
-fn describe_state(covered: &CoveredPayment) -> (&str, Option<&str>) {
+/// Returns the state to show for a payment, and any explanation. `unjoined` is the author of a
+/// device that has not joined, and so never learns when another bank's payment is credited.
+fn describe_state<'a>(
+    covered: &'a CoveredPayment,
+    unjoined: Option<&str>,
+) -> (&'a str, Option<&'a str>) {
     let (row, whole) = (&covered.payment, covered.whole.as_ref());
     let reason = row.reason.as_deref();
+    let authors = unjoined.zip(row.counterparty.as_deref());
+    let is_remitted = row.direction == "in"
+        && whole.is_some_and(|it| it.covered_minor.is_none())
+        && authors.is_some_and(|(own, payer)| own.split('-').next() != payer.split('-').next());
     match (row.state.as_str(), whole.map(|it| (it.payment_status, it.status_reason))) {
         // The bank has processed the limit request, but may not have granted it.
         ("settled", None) if row.asked_minor.is_some() => ("processed", reason),
@@ -105,6 +116,9 @@ fn describe_state(covered: &CoveredPayment) -> (&str, Option<&str>) {
         ("settled", Some((PaymentStatus::Pending, _))) => ("pending", reason),
         ("settled", Some((status, _))) if status != PaymentStatus::Succeeded => {
             ("returned", reason)
+        }
+        ("settled", _) if is_remitted => {
+            ("remitted", Some("`hundi account` shows whether your bank has credited it"))
         }
         (state, _) => (state, reason),
     }
@@ -122,17 +136,20 @@ mod tests {
         let row = json!({
             "id": "", "direction": "in", "kind": "payment", "state": "settled", "unsure": false,
             "amount_minor": 1, "currency": "INR", "memo": "", "time": 0, "sequence": 0,
+            "counterparty": "2-ab",
         });
         let mut row: CoveredPayment = serde_json::from_value(row).unwrap();
-        for (reason, state) in [
-            (None, "settled"),
-            (Some(StatusReason::Interbank), "pending"),
-            (Some(StatusReason::Refused), "refused"),
-            (Some(StatusReason::Expired), "returned"),
+        for (reason, unjoined, state) in [
+            (None, None, "settled"),
+            (None, Some("2-cd"), "settled"),
+            (None, Some("1-cd"), "remitted"),
+            (Some(StatusReason::Interbank), None, "pending"),
+            (Some(StatusReason::Refused), Some("1-cd"), "refused"),
+            (Some(StatusReason::Expired), None, "returned"),
         ] {
             let legs = vec![Leg::new(String::new(), 1, reason)];
             row.whole = Some(Payment::new(String::new(), Method::Offline, legs));
-            assert_eq!(describe_state(&row).0, state);
+            assert_eq!(describe_state(&row, unjoined).0, state);
         }
     }
 }
