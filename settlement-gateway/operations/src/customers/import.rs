@@ -23,6 +23,7 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::rbac::Principal;
 use hundi_gateway_service::safety::recovery_records::{Fact, record_all};
 use hundi_gateway_service::{Service, audit_log, random};
+use hundi_gateway_storage::db::customer_details::PeopleByPhone;
 use hundi_gateway_storage::db::member_imports::{KEYS, STAGES, Stage, Writes};
 use hundi_gateway_storage::db::member_numbers::{self, RecordedNumber, RecordedPhone};
 use hundi_gateway_storage::db::{
@@ -43,6 +44,8 @@ pub const PATH: &str = "/v1/imports/members";
 pub const PRINTED_PATH: &str = "/v1/imports/members/printed";
 /// The most rows or invitations in a request. The rows of a batch share the pages that it writes.
 pub const ROWS_MAX: usize = 1_000;
+/// The size of a batch with savings accounts, each of which waits for the core.
+pub const LINKED_ROWS_MAX: usize = 200;
 /// The longest life of an invitation.
 pub const VALID_DAYS_MAX: u16 = 90;
 /// Room for [`ROWS_MAX`] rows of long names in any script.
@@ -50,10 +53,18 @@ const BODY_BYTES_MAX: usize = 8 << 20;
 /// Few enough to leave the core and the rail's calls to customers.
 const CONCURRENT_ROWS: usize = 8;
 
-/// Lets one batch run at a time on this gateway. Holds the requirement that all accounts are known to
-/// meet, which only a rebuild changes.
+/// Lets one batch run at a time on this gateway.
 #[derive(Debug, Default)]
-struct Importing(Mutex<Required>);
+struct Importing(Mutex<Progress>);
+
+#[derive(Debug, Default)]
+struct Progress {
+    /// The requirement that all accounts are known to meet, which only a rebuild changes.
+    checked: Required,
+    /// The last row of a large batch, and the phone numbers as they were before its file. Reading them
+    /// for each batch would take quadratic time.
+    unfinished: Option<(u64, PeopleByPhone)>,
+}
 
 /// The identifier that every open account must have, so that a row cannot miss its member's.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -119,13 +130,20 @@ async fn import(
     }
     // On a task of its own, so that a rerun waits for the batch of a command that was killed.
     let task = tokio::spawn(async move {
-        let mut checked = app.domain::<Importing>().0.lock().await;
+        let mut progress = app.domain::<Importing>().0.lock().await;
         let needed = batch.rows.iter().map(Required::needed_for).max().unwrap_or_default();
-        if *checked < needed {
+        if progress.checked < needed {
             require_names(&app, needed).await?;
-            *checked = needed;
+            progress.checked = needed;
         }
-        app.run_batch(run(&app, &batch)).await
+        let people = match progress.unfinished.take() {
+            Some((last, people)) if batch.rows.first().is_some_and(|it| it.row > last) => people,
+            _ => app.with_db(customer_details::people_by_phone).await?,
+        };
+        let outcome = app.run_batch(run(&app, &batch, &people)).await;
+        let last = batch.rows.last().filter(|_| batch.rows.len() >= LINKED_ROWS_MAX);
+        progress.unfinished = last.map(|it| (it.row, people));
+        outcome
     });
     task.await.map_err(Problem::internal)?
 }
@@ -157,16 +175,14 @@ async fn require_names(app: &Service, needed: Required) -> Result<(), Problem> {
     }
 }
 
-async fn run(app: &Service, batch: &MemberBatch) -> Result<MemberBatchOutcome, Problem> {
+async fn run(
+    app: &Service,
+    batch: &MemberBatch,
+    people_by_phone: &PeopleByPhone,
+) -> Result<MemberBatchOutcome, Problem> {
     let currency = match default_currency(app).await {
         Err(problem) if problem.is_retryable() => return Err(problem),
         found => found.ok(),
-    };
-    // Read before the rows' keys, so that a member whom another gateway imports is no duplicate.
-    let people_by_phone = if batch.rows.iter().any(|it| it.phone.is_some()) {
-        app.with_db(customer_details::people_by_phone).await?
-    } else {
-        BTreeMap::new()
     };
     let hasher = Hasher::load(app).await?;
     let context = Context { app, batch, currency, hasher, people_by_phone };

@@ -14,7 +14,7 @@ pub struct MemberBatch {
     pub valid_days: Option<u16>,
     /// Which printed invitations to replace.
     pub reinvite: Option<Reinvite>,
-    /// At most 200.
+    /// At most 1,000.
     pub rows: Vec<MemberRow>,
 }
 
@@ -140,7 +140,7 @@ pub struct MemberInvitation {
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PrintedInvitations {
-    /// At most 200 IDs. The response omits those that have been replaced.
+    /// At most 1,000 IDs. The response omits those that have been replaced.
     pub ids: Vec<String>,
 }
 

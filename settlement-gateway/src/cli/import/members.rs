@@ -6,7 +6,9 @@ use super::sheet::{self, MemberList};
 use crate::cli::sheet_file::EncodingArg;
 use anyhow::{Context, anyhow};
 use clap::{Args, ValueEnum, value_parser};
-use hundi_gateway_operations::customers::import::{PATH, ROWS_MAX, VALID_DAYS_MAX};
+use hundi_gateway_operations::customers::import::{
+    LINKED_ROWS_MAX, PATH, ROWS_MAX, VALID_DAYS_MAX,
+};
 use hundi_gateway_operations::dto::members::{
     MemberBatch, MemberBatchOutcome, MemberOutcome, MemberRow, MemberStatus, Reinvite,
 };
@@ -19,8 +21,6 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 const VALID_DAYS: u16 = 14;
-/// The size of a batch with savings accounts, each of which waits for the core.
-const LINKED_ROWS_MAX: usize = 200;
 const FOLDER: &str = "invitations";
 const PROGRESS_EVERY: Duration = Duration::from_secs(2);
 

@@ -11,7 +11,7 @@ use hundi_gateway_payments::accounts::manage;
 use hundi_gateway_service::current_customer::find_open_account;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::{Service, random, validate};
-use hundi_gateway_storage::db::customer_details::{self, Person};
+use hundi_gateway_storage::db::customer_details::{self, PeopleByPhone};
 use hundi_gateway_storage::db::holders::{self, Phone};
 use hundi_gateway_storage::db::member_imports::{KEYS, STAGES, Stage, member_key};
 use hundi_gateway_storage::db::{InvitationId, if_migrated, invitations, notes, risk};
@@ -27,7 +27,6 @@ use hundi_node_runtime::village::VillageName;
 use hundi_rails::CoreAccount;
 use hundi_service::money::{parse_amount, parse_currency, show};
 use hundi_service::pasted::quoted;
-use std::collections::BTreeMap;
 
 /// Spreadsheets keep this many digits of a number, and turn the rest into zeros.
 const SPREADSHEET_DIGITS: usize = 15;
@@ -40,7 +39,7 @@ pub(super) struct Context<'a> {
     /// The bank's only currency.
     pub(super) currency: Option<Currency>,
     pub(super) hasher: Hasher,
-    pub(super) people_by_phone: BTreeMap<String, Vec<Person>>,
+    pub(super) people_by_phone: &'a PeopleByPhone,
 }
 
 pub(super) struct Plan {
