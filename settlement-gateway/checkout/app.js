@@ -9,7 +9,7 @@ import { html, render } from "/page/vendor/preact.js";
 const id = location.pathname.toLowerCase().match(/[0-9a-f]{32}/)?.[0] ?? "0".repeat(32);
 const Screen = location.pathname.startsWith("/pay/") ? LinkPage : OrderPage;
 const root = document.getElementById("app");
-const draw = () => render(html`<${Screen} id=${id} step=${location.hash.slice(1)} />`, root, undefined);
+const draw = () => render(html`<${Screen} id=${id} step=${location.hash.slice(1)} />`, root);
 
 loadLanguage().then(() => {
   root?.replaceChildren();

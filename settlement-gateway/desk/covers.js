@@ -17,7 +17,7 @@ export function DeviceCover({ device }) {
   const asked = useData(at(["covers"], { account: device.account }));
   /** @param {{ covers: Cover[] }} page */
   const draw = ({ covers }) => html`<${KnownCover} device=${device} cover=${covers.find((it) => it.id === device.id)} />`;
-  return html`<div class="stack">${!asked.data && html`<h2>${say("cover")}</h2>`}${given(asked, draw)}</div>`;
+  return html`${!asked.data && html`<h2>${say("cover")}</h2>`}${given(asked, draw)}`;
 }
 
 /** The terms with which the form opens. A payer's usual quarter stays blank, so that it follows a new ceiling. @param {Cover} cover @param {string} currency */

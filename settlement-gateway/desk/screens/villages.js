@@ -83,8 +83,7 @@ export function Villages({ place }) {
   const draw = ({ villages, next }) => html`<div class="villages"><${Table} label=${say("screen-villages")} rows=${villages} columns=${columns}
       href=${(/** @type {Summary} */ it) => to(["villages", it.name])} empty=${say("no-villages")} isPart=${Boolean(next || place.query.after)} /></div>
     <${Parts} place=${place} next=${next} cursor="after" />${villages.length > 0 && html`<${Legend} />`}`;
-  // Without an element around the list, Preact moves the agents above the title when the list arrives.
-  return html`<${Title} text=${say("screen-villages")} /><p class="soft">${say("about-villages")}</p><div class="stack">${given(asked, draw)}</div><${Agents} place=${place} />`;
+  return html`<${Title} text=${say("screen-villages")} /><p class="soft">${say("about-villages")}</p>${given(asked, draw)}<${Agents} place=${place} />`;
 }
 
 /** @param {{ place: Place }} props */
