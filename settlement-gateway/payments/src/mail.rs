@@ -251,11 +251,13 @@ fn line(payment: Payment) -> Option<Line> {
     let is_plain = (payment.standing == "settled" && payment.held_until.is_none())
         && (payment.hold.is_none() && payment.review.is_none() && payment.voucher.is_none())
         && (payment.step.is_none() && payment.via.is_none() && payment.capture_before.is_none());
+    // An offline sale's ID is too long for a line, which names the sale by its first half.
+    let original = |id: String| id.get(..32).unwrap_or_default().parse();
     Some(Line {
         id: payment.id.parse().ok().filter(|_| is_plain)?,
         at: seconds(payment.at),
         is_outgoing: payment.direction == "out",
-        refund_of: payment.refund_of.map(|it| it.parse()).transpose().ok()?,
+        refund_of: payment.refund_of.map(original).transpose().ok()?,
         request: payment.request.and_then(|it| it.parse().ok()),
         other: payment.other.and_then(|it| it.parse().ok()),
         amount: Amount::new(payment.amount_minor).ok()?,

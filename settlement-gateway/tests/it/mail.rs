@@ -2,6 +2,7 @@
 
 use crate::client::Api;
 use crate::covers::{double_spend, provision};
+use crate::disputes::{confirm, dispute};
 use crate::gateway::{DAY, Setup, advance, audited, balance, device, open};
 use crate::villages::hand_in;
 use hundi_ledger::cover::ClaimError;
@@ -166,5 +167,23 @@ fn news_has_the_rhythm_the_balance_and_a_wage() {
             (line.amount.minor(), line.is_outgoing, &*line.name),
             (700, false, "Gram Panchayat")
         );
+    });
+}
+
+#[test]
+fn news_has_the_refund_of_a_disputed_offline_sale() {
+    Setup::default().run(|bank, people| {
+        let [(mut asha, _), (shop, his)] =
+            [("Asha", 1), ("Ravi", 2)].map(|(name, n)| open(bank, name, n, 5_000, 900));
+        let sale = asha.pay(&shop, 300);
+        bank.submit(&[sale.item]);
+        let sale = sale.id.to_string();
+        confirm(bank, &dispute(bank, &his, &sale), None);
+        for (device, is_outgoing) in [(&asha, false), (&shop, true)] {
+            let lines = news(&people, device).news.unwrap().lines;
+            let [line] = &lines[..] else { panic!("{lines:?}") };
+            assert_eq!((line.amount.minor(), line.is_outgoing), (300, is_outgoing));
+            assert_eq!(line.refund_of.unwrap().to_string(), sale[..32]);
+        }
     });
 }
