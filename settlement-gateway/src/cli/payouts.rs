@@ -257,7 +257,7 @@ fn list(client: &Client) -> Result<Report, Failure> {
         let sum = show(it.paid.amount_minor, parse_currency(&it.currency).map_err(Failure::lacks)?);
         let (paid, due, failed) = (it.paid.rows, it.due.rows, it.failed.rows);
         text += &format!("{}\n  {}  {}\n", it.name, it.id, show_moment(it.created_at));
-        text += &format!("  {paid} rows paid with {sum}, {due} to go, {failed} failed\n");
+        text += &format!("  rows: {paid} paid with {sum}, {due} to go, {failed} failed\n");
     }
     if text.is_empty() {
         text += "no payouts: see `payouts pay --help`\n";

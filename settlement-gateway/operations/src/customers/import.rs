@@ -52,6 +52,7 @@ pub const VALID_DAYS_MAX: u16 = 90;
 const BODY_BYTES_MAX: usize = 8 << 20;
 /// Few enough to leave the core and the rail's calls to customers.
 const CONCURRENT_ROWS: usize = 8;
+const NAMELESS_LISTED_MAX: usize = 10;
 
 /// Lets one batch run at a time on this gateway.
 #[derive(Debug, Default)]
@@ -152,27 +153,33 @@ async fn import(
 async fn require_names(app: &Service, needed: Required) -> Result<(), Problem> {
     let hasher = Hasher::load(app).await?;
     let nameless = app.with_db(move |db| {
+        let mut nameless = Vec::new();
         if if_migrated(recoveries::all(db))?.is_empty() {
-            return Ok(0);
+            return Ok(nameless);
         }
         let (accounts, closed) = (db.accounts()?, notes::all_closed(db)?);
         let open = accounts.iter().filter(|(id, _)| !is_house(id) && !closed.contains_key(id));
-        let mut count = 0_usize;
         for (id, _) in open.filter(|(id, row)| is_placeholder(id, &row.name)) {
             let is_numbered = needed == Required::NameOrNumber
                 && member_numbers::digest_of(db, id)?.is_some_and(|it| hasher.has_key_of(&it));
-            count += usize::from(!is_numbered);
+            nameless.extend((!is_numbered).then(|| AccountNumber::from_account(id).to_string()));
         }
-        Ok(count)
+        Ok(nameless)
     });
-    match nameless.await? {
-        0 => Ok(()),
-        count => Err(Problem::conflict(format!(
-            "a rebuild has left accounts without names ({count}), so these members may have accounts \
-             already. Import rows with member numbers in a file of their own. Run `account rename` on \
-             each account that has no member number, and put it into the column \"account\""
-        ))),
+    let nameless = nameless.await?;
+    if nameless.is_empty() {
+        return Ok(());
     }
+    let first = match needed {
+        Required::Name => "import the rows with member numbers in a file of their own, then ",
+        _ => "",
+    };
+    Err(Problem::conflict(format!(
+        "a rebuild has left accounts without names ({}), so these members may have accounts already: \
+         {first}run `account rename` on each, and put it into the column \"hundi account\". The first are {}",
+        nameless.len(),
+        nameless[..nameless.len().min(NAMELESS_LISTED_MAX)].join(", ")
+    )))
 }
 
 async fn run(

@@ -16,7 +16,7 @@ pub struct MonthlyReport {
     pub today: String,
     /// Whether the month has ended, and its days are closed.
     pub status: MonthStatus,
-    /// Whether journal data of this month was lost, so that volumes and losses may be too low.
+    /// Whether journal data of this month was lost, so that its figures may be too low.
     pub is_incomplete: bool,
     /// The amounts, by currency.
     pub currencies: BTreeMap<String, MonthAmounts>,
@@ -197,7 +197,7 @@ impl MonthlyReport {
     /// Says why the figures may change or be too low.
     pub fn warnings(&self) -> impl Iterator<Item = &'static str> {
         let running = "The month has not ended: these are the figures until now";
-        let lost = "Some of this month's books were lost: volumes and losses may be too low";
+        let lost = "Some of this month's books were lost: its figures may be too low";
         let running = (self.status == MonthStatus::Running).then_some(running);
         running.into_iter().chain(self.is_incomplete.then_some(lost))
     }

@@ -151,7 +151,7 @@ fn member(
     };
     ensure!(
         sheet.text(row, identity)?.is_some() || member.member.is_some(),
-        "{title} is empty: fill it in, or remove the row"
+        "{title} is empty: fill it in, or move the row to a file without that column"
     );
     Ok(member)
 }
