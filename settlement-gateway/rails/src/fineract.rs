@@ -5,6 +5,7 @@
 mod audit;
 mod ledger;
 mod transfers;
+mod turns;
 
 use crate::api::{self, Api, PAGES_MAX, Reply};
 use crate::json::Json;
@@ -16,6 +17,7 @@ use jiff::ToSpan;
 use jiff::civil::Date;
 use serde::Serialize;
 use std::ops::ControlFlow;
+use turns::Turns;
 use ureq::http::Method;
 
 const API_PATH: &str = "/fineract-provider/api/v1";
@@ -67,6 +69,7 @@ pub struct Fineract {
     api: Api,
     authorization: Secret,
     settings: FineractSettings,
+    turns: Turns,
 }
 
 impl Fineract {
@@ -84,6 +87,7 @@ impl Fineract {
             api: Api::new(endpoint, &[&encoded, &settings.password]),
             authorization: Secret::new(format!("Basic {}", encoded.expose())),
             settings,
+            turns: Turns::default(),
         }
     }
 

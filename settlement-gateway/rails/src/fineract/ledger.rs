@@ -94,7 +94,8 @@ impl Fineract {
         let why = self.explain(&reply);
         let earlier = attempts.into_iter().find(|(number, _)| *number == Some(entry.attempt));
         if is_refusal(&reply) && why.contains("accounting.closed") {
-            let next = format!("reopen it, or book the entry later as {}", entry.reference);
+            // The gateway would redact the reference itself, taking its date for an account number.
+            let next = "reopen it, or book the entry later under its reference";
             Ok(EntryOutcome::Rejected(format!("the core's period is closed: {next}")))
         } else if is_refusal(&reply) {
             Ok(EntryOutcome::Rejected(why))

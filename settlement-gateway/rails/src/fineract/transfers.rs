@@ -95,6 +95,7 @@ impl Fineract {
             locale: LOCALE,
             date_format: DATE_FORMAT,
         };
+        let _turn = self.turns.take(key.account, &request.reference);
         let reply = self.post(&key.path(linked.direction), &request.reference, &body)?;
         let is_stored = !reply.body["resourceId"].or(&reply.body["commandId"]).is_null();
         match reply.status {

@@ -15,11 +15,14 @@ use axum::http::StatusCode;
 use axum::response::{Html, IntoResponse, Response};
 use books::Books;
 use jiff::civil::Date;
+use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, TcpListener};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
+use std::time::Duration;
 use std::{fmt, io};
 use tokio::sync::oneshot;
+use tokio::time::{Instant, sleep_until};
 
 /// A core banking system on loopback, with two front ends over the same books: Apache Fineract's API
 /// and the connector protocol. It keeps its state in memory, and stops when it is dropped.
@@ -35,6 +38,15 @@ struct Shared {
     books: Mutex<Books>,
     /// The fault injection script, under its own lock so that it can read and change the books.
     script: Mutex<Option<Script>>,
+    locks: Mutex<Locks>,
+}
+
+/// Fineract's locks on savings accounts.
+#[derive(Default)]
+struct Locks {
+    held_for: Duration,
+    /// When each lock ends, by the path of the account's transactions.
+    ends: BTreeMap<String, Instant>,
 }
 
 impl CoreSimulator {
@@ -58,7 +70,8 @@ impl CoreSimulator {
     pub fn start_on(port: u16) -> io::Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))?;
         let url = format!("http://{}", listener.local_addr()?);
-        let shared = Arc::new(Shared { books: Mutex::new(Books::new()), script: None.into() });
+        let books = Mutex::new(Books::new());
+        let shared = Arc::new(Shared { books, script: None.into(), locks: Mutex::default() });
         let router = Router::new().fallback(handle).with_state(Arc::clone(&shared));
         let (stop, stopped) = oneshot::channel();
         let thread = server::run(server::runtime()?, listener, router, stopped)?;
@@ -149,6 +162,12 @@ impl CoreSimulator {
         *self.shared.script() = Some(Box::new(script));
     }
 
+    /// Makes each transfer through Fineract's API take this long. One that overlaps another on its
+    /// account gets status 409 at once, which unlike Fineract's is not stored under its key.
+    pub fn set_transfer_time(&self, time: Duration) {
+        self.shared.locks().held_for = time;
+    }
+
     /// Executes the submissions that [`Behaviour::Delay`] held back, unless they are duplicates.
     pub fn release_delayed(&self) {
         let mut books = self.shared.books();
@@ -220,6 +239,23 @@ impl Shared {
         self.script.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    fn locks(&self) -> MutexGuard<'_, Locks> {
+        self.locks.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Locks the account of a transfer that takes time, and returns when it ends.
+    fn lock_account(&self, request: &Incoming) -> Result<Option<Instant>, Box<Response>> {
+        let (mut locks, now) = (self.locks(), Instant::now());
+        if locks.held_for.is_zero() || !fineract::is_transfer(request) {
+            return Ok(None);
+        } else if locks.ends.get(&request.path).is_some_and(|end| *end > now) {
+            return Err(Box::new(fineract::conflict()));
+        }
+        let end = now + locks.held_for;
+        locks.ends.insert(request.path.clone(), end);
+        Ok(Some(end))
+    }
+
     /// Returns what to do with an API request, or else the reply that turns it away.
     fn admit(&self, request: &Incoming) -> Result<(CallKind, Behaviour), Box<Response>> {
         let (refusal, call) = if fineract::is_for(request) {
@@ -251,6 +287,13 @@ async fn handle(State(shared): State<Arc<Shared>>, request: Request) -> Response
         Ok((kind, behaviour)) => (kind == CallKind::Submit, behaviour),
         Err(refusal) => return *refusal,
     };
+    let end = match shared.lock_account(&request) {
+        Ok(end) => end,
+        Err(conflict) => return *conflict,
+    };
+    if let Some(end) = end {
+        sleep_until(end).await;
+    }
     let execute = || serve(&mut shared.books(), &request, behaviour);
     match behaviour {
         Behaviour::LoseRequest | Behaviour::Delay => {

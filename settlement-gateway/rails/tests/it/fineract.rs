@@ -12,6 +12,7 @@ use jiff::civil::date;
 use serde_json::{Value, json};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
 
 const DAY: u64 = 86_400;
 const TEMPLATE: &str = r#"{"date":[2025,12,30],"currency":{"code":"NGN","decimalPlaces":2}}"#;
@@ -145,6 +146,22 @@ fn waiting_transfer_is_found_behind_a_full_page_of_the_audit_log() {
     let request = bank.send(1, Direction::In, 100);
     (0..200).for_each(|it| drop(withdraw(&bank.core, &it.to_string(), json!({}))));
     assert_eq!(bank.status(&request), Some(Status::Pending));
+}
+
+#[test]
+fn transfers_of_one_account_take_turns() {
+    let bank = Bank::start(true);
+    bank.core.set_transfer_time(Duration::from_millis(100));
+    let rail = &*bank.rail;
+    let requests =
+        [(1, Direction::In), (2, Direction::Out), (3, Direction::In), (4, Direction::In)]
+            .map(|(id, direction)| transfer(rail, id, direction, 100));
+    let replies = std::thread::scope(|scope| {
+        let threads = requests.each_ref().map(|it| scope.spawn(move || rail.submit(it)));
+        threads.map(|it| it.join().unwrap())
+    });
+    assert!(replies.iter().all(|it| *it == Ok(Submitted::Accepted)), "{replies:?}");
+    assert_eq!(bank.core.balance(NUMBER), SAVINGS - 200);
 }
 
 #[test]

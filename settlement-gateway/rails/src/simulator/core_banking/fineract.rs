@@ -60,6 +60,19 @@ pub(super) fn is_for(request: &Incoming) -> bool {
     request.path.starts_with(PREFIX)
 }
 
+pub(super) fn is_transfer(request: &Incoming) -> bool {
+    matches!(segments(request).as_slice(), ["savingsaccounts", _, "transactions"])
+}
+
+pub(super) fn conflict() -> Response {
+    let body = json!({
+        "httpStatusCode": "409",
+        "defaultUserMessage": "The request met a concurrent modification.",
+        "userMessageGlobalisationCode": "error.msg.platform.service.query.conflict",
+    });
+    respond(409, body)
+}
+
 fn segments(request: &Incoming) -> Vec<&str> {
     request.path.strip_prefix(PREFIX).unwrap_or_default().split('/').collect()
 }
