@@ -42,7 +42,7 @@ pub(crate) struct Core {
 #[derive(Default)]
 pub(crate) struct CarryWindow {
     /// Serial numbers of the spending grants that are neither revoked nor expired.
-    serials: BTreeSet<u16>,
+    pub(crate) serials: BTreeSet<u16>,
     carry_to: u32,
     checkpoint: Option<Checkpoint>,
 }

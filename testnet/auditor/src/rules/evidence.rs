@@ -17,8 +17,8 @@ use std::rc::Rc;
 /// proof or two contradicting relayable headers, each of them must hold a proof, provided that the
 /// author has a valid grant.
 ///
-/// Nodes whose author range excludes the double spender are skipped. They need the proof only until
-/// its spending grant expires, which the simulator checks.
+/// Nodes whose author range excludes the double spender are skipped. They need the proof, and pass it
+/// on, only until its spending grant lapses. The simulator checks the former.
 pub(crate) fn check_proofs_spread(known: &DecodedFacts<'_>) -> Vec<Broken> {
     let (mut found, mut joined) = (Vec::new(), CoreCache::default());
     for moment in known.facts.moments.iter().filter(|moment| moment.quiet) {
@@ -32,7 +32,15 @@ pub(crate) fn check_proofs_spread(known: &DecodedFacts<'_>) -> Vec<Broken> {
                 let place = position(&known.network.id, &author.to_bytes());
                 let in_scope =
                     nodes.iter().filter(|it| it.scope.is_none_or(|it| it.contains(place)));
-                let without = in_scope.filter(|node| !holds_proof(known, node, author));
+                let in_scope = Vec::from_iter(in_scope.copied());
+                let mut windows = cores.iter().filter_map(|core| core.certified.get(&author));
+                let is_live = windows.any(|it| it.serials.iter().any(|serial| *serial != 0));
+                if !is_live
+                    && contradictions(known, &in_scope, &cores).iter().all(|it| it.0 != author)
+                {
+                    continue;
+                }
+                let without = in_scope.iter().filter(|node| !holds_proof(known, node, author));
                 for node in without {
                     let what = format!(
                         "node {} holds no proof of a contradiction in its component",
