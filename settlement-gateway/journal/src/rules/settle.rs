@@ -151,12 +151,17 @@ impl Work<'_> {
         let Some(entry) = self.entry(&id) else { return };
         let (header, opened) = (entry.header.header.clone(), entry.opened);
         let settled_before = self.was_settled(&id, &header);
-        let was_paid_out = opened.is_some() && self.unpark_payout(&id);
+        let was_claimed = opened.is_some() && self.unpark_payout(&id);
         if let Some(rejected) = self.waiver(&id).filter(|_| !settled_before) {
             return self.decide_as(id, rejected);
         }
         match opened {
-            Some(_) if was_paid_out => self.pay_from_account(id),
+            Some(opened) if was_claimed => {
+                // Staff may have paid the shop from the reserve while cover's payout was parked.
+                if !self.settle_paid_out(id, &header, &opened) {
+                    self.pay_from_account(id);
+                }
+            }
             Some(opened) if settled_before && !header.amount.is_zero() => {
                 self.settle_again(id, &header, opened);
             }

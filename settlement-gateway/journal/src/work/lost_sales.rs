@@ -66,6 +66,7 @@ impl Work<'_> {
         if transactions.iter().any(|it| self.state().books.check(it).is_err()) {
             return false;
         }
+        self.unpark_payout(&id);
         self.record_lost_sale(&sale);
         let change = Change::Decided { entry: id, outcome: Outcome::Settled, paid: header.amount };
         self.record(change, transactions);

@@ -132,3 +132,13 @@ fn staff_may_deny_a_debt_that_a_rebuild_has_replayed() {
     });
     assert!(passing_run(1_400_369, parts).rebuilt > 0);
 }
+
+/// Regression: staff paid a shop from the payer's reserve while cover's payout was parked, and the
+/// bank paid her again when the sale came back.
+#[test]
+#[ignore = "long: a simulated absence"]
+fn pay_out_counts_against_a_sale_whose_payout_was_parked() {
+    let seed = 2_401_234;
+    let run = run(seed, &Scenario::of(seed, &Fixed::default()).unwrap(), None).unwrap();
+    assert_eq!((run.violation, run.counters.paid_out > 0), (None, true));
+}
