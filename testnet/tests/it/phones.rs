@@ -580,6 +580,7 @@ fn long_names_and_history_fit_small_screen() {
     crate::set_midday_zone(&shop);
     let payer = "अनंतलक्ष्मी सुब्रह्मण्यम वेंकटराघवन श्रीवास्तव";
     let asha = bank.welcome(&driver, payer, true).unwrap();
+    use_payer_home(&asha);
     let shows_whole = |phone: &Window<'_>, name: &str| {
         let script = format!(
             "const names = [...document.querySelectorAll('.name, .who, .lead')].filter((it) => it.textContent.includes('{name}'));
