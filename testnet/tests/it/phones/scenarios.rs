@@ -79,7 +79,7 @@ fn shop_partly_refunds_payment_split_across_several_qr_codes() {
     asha.sees("You have ₹20").unwrap();
     ravi.press("Done").unwrap();
     ravi.sees("You have ₹5,030").unwrap();
-    ravi.press("+ ₹30").unwrap();
+    ravi.press("rice").unwrap();
     ravi.press("Give it back").unwrap();
     ravi.run("const sum = document.querySelector('input'); sum.value = '25'; sum.dispatchEvent(new Event('input'))").unwrap();
     ravi.press("Give ₹25 back").unwrap();
