@@ -215,8 +215,7 @@ fn expect_all(payments: &[Payment<'_>], state: &str) {
 /// Waits until a customer's account and phones together hold this much.
 fn wait_for_funds(bank: &Bank, name: &str, minor: u64) {
     until(&format!("{name} has {minor}"), || {
-        let accounts = bank.command(&["account", "list"])["accounts"].take();
-        let it = accounts.as_array().unwrap().iter().find(|it| it["name"] == name).unwrap();
+        let it = bank.account(name);
         it["balance_minor"].as_u64().unwrap() + it["reserved_minor"].as_u64().unwrap() == minor
     });
 }

@@ -156,6 +156,18 @@ impl Bank {
         staff::open_account(&self.process.client().patient(), name, 500_000).unwrap()
     }
 
+    /// Returns a customer's row in `account list`.
+    pub(crate) fn account(&self, name: &str) -> Value {
+        let accounts = self.command(&["account", "list"])["accounts"].take();
+        accounts.as_array().unwrap().iter().find(|it| it["name"] == name).unwrap().clone()
+    }
+
+    /// Leaves a newly enrolled customer only the 1,000.00 of her offline limit.
+    pub(crate) fn withdraw_balance(&self, name: &str) {
+        let account = self.account(name);
+        self.command(&["operate", "withdraw", "4000", "--account", text(&account["account"])]);
+    }
+
     /// Enrols a device with an offline limit of 1,000.00. It reaches only this gateway.
     pub(crate) fn enrol(&self, name: &str, release: Release, enrolment: Enrolment) -> Device {
         self.enrol_with(name, release, enrolment, &[])
@@ -273,10 +285,31 @@ impl Device {
 
     /// Signs a payment of 10.00 for a new payment request from `payee`.
     pub(crate) fn pay<'a>(&'a self, payee: &'a Self) -> Payment<'a> {
-        let request = json!({ "amount_minor": 1_000, "expires_s": 3_600 });
+        self.sign(payee, 1_000)
+    }
+
+    /// Pays by QR codes, so that the devices exchange nothing else. Returns the payee's row.
+    pub(crate) fn pay_by_code(&self, payee: &Self, minor: u64) -> Value {
+        let payment = self.sign(payee, minor);
+        let codes = self.get(&format!("/v1/payments/{}/codes", text(&payment.id)));
+        for code in codes["codes"].as_array().unwrap() {
+            payee.post("/v1/codes", &json!({ "text": code }));
+        }
+        let row = payment.row(&payee.get("/v1/history"));
+        assert_eq!(row["state"], "received", "{} paid {}: {row}", self.name, payee.name);
+        row
+    }
+
+    fn sign<'a>(&'a self, payee: &'a Self, minor: u64) -> Payment<'a> {
+        let request = json!({ "amount_minor": minor, "expires_s": 3_600 });
         let uri = &payee.post("/v1/requests", &request)["uri"];
         let id = self.post("/v1/payments", &json!({ "uri": uri }))["id"].clone();
         Payment { payer: self, payee, id }
+    }
+
+    /// Renews the device's cover and presents its claims. Returns the cover.
+    pub(crate) fn renew_cover(&self, bank: &Bank) -> Value {
+        self.node.run(&["cover", &format!("--bank=http://{}", bank.public.road.from)]).unwrap()
     }
 
     /// Polls `path` until the response is as expected, and returns it.
@@ -306,22 +339,23 @@ pub(crate) struct Payment<'a> {
 impl Payment<'_> {
     /// Waits until both parties' histories show this state, and returns the payee's row. Any other final state fails at once.
     pub(crate) fn expect(&self, state: &str) -> Value {
-        let row = |history: &Value| {
-            let mut rows = history["payments"].as_array().unwrap().iter();
-            rows.find(|row| row["id"] == self.id).cloned().unwrap_or_default()
-        };
         let what = format!("the payment from {} to {} {state}", self.payer.name, self.payee.name);
         let is_decided = |history: &Value| {
-            let row = row(history);
+            let row = self.row(history);
             let is_pending = |seen| ["signed", "delivered", "received"].contains(&seen);
             row["state"].as_str().is_some_and(|seen| seen == state || !is_pending(seen))
         };
         let [at_payee, _] = [self.payee, self.payer].map(|device| {
-            let row = row(&device.wait_for(&what, "/v1/history", is_decided));
+            let row = self.row(&device.wait_for(&what, "/v1/history", is_decided));
             assert_eq!(row["state"], state, "{} expected {what}: {row}", device.name);
             row
         });
         at_payee
+    }
+
+    fn row(&self, history: &Value) -> Value {
+        let mut rows = history["payments"].as_array().unwrap().iter();
+        rows.find(|row| row["id"] == self.id).cloned().unwrap_or_default()
     }
 }
 

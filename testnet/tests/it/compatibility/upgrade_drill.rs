@@ -1,4 +1,5 @@
-//! Upgrades a busy bank of the previous release by the steps in docs/operating/upgrade.md.
+//! Upgrades a busy bank of the previous release by the steps in docs/operating/upgrade.md and the
+//! changelog.
 
 use super::network::Enrolment::{Init, Join};
 use super::network::Release::{self, Current, Previous};
@@ -7,7 +8,9 @@ use super::{expect_all, link_devices, pay_each_other, wait_for_funds};
 use crate::phones::village::{BOXES, Namespaces};
 use crate::phones::{pay, request_payment, updates, wait_until_cached};
 use crate::terminal::column;
+use hundi_gateway_runtime::recovery::encrypted::make_identity;
 use hundi_kit::Node;
+use hundi_kit::files::{configure, make_dir};
 use hundi_kit::wait::until;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::test_bank::PHONE;
@@ -18,7 +21,7 @@ const MANUAL: &str = include_str!("../../../../docs/operating/upgrade.md");
 
 #[test]
 #[ignore = "compatibility: needs previous-release, chromium, page, netns"]
-fn documented_upgrade_keeps_wallets_box_payments_and_case() {
+fn documented_upgrade_keeps_wallets_box_payments_cover_and_debts() {
     Namespaces::run("upgrade", |street| {
         let (root, driver) = (tempfile::tempdir().unwrap(), Driver::alone().unwrap());
         let root = root.path();
@@ -32,10 +35,24 @@ fn documented_upgrade_keeps_wallets_box_payments_and_case() {
         let mut village_box = start_box(Previous);
         let box_name = street.at_box(|| box_node.run(&["box"]))["names"][0].take();
         let [shop, meena] = ["Tea Stall", "Meena"].map(|it| join(&bank, &driver, it, &box_name));
-        let (asha, binu) = (bank.enrol("Asha", Previous, Init), bank.enrol("Binu", Previous, Join));
-        let cheat = double_spend(&bank, [&asha, &binu]);
+        let payees = [("Asha", Init), ("Ravi", Init), ("Binu", Join), ("Lata", Init)];
+        let [asha, ravi, binu, lata] = payees.map(|(name, how)| bank.enrol(name, Previous, how));
+        bank.command(&["operate", "provision", "4000", "--currency=INR"]);
+        for covered in [&binu, &lata] {
+            bank.command(&["cover", &covered.author(), "2000"]);
+            assert_eq!(covered.renew_cover(&bank)["active"], true);
+        }
+
+        println!("Asha is paid, Ravi is owed, Binu claims, and Lata stays offline");
+        let cheat = double_spend(&bank, [&asha, &ravi, &binu, &lata]);
+        asha.connect(true, &[]);
+        wait_for_funds(&bank, "Asha", 550_000);
+        ravi.connect(true, &[]);
         let cases = |bank: &Bank| column(&bank.command(&["case", "list"])["cases"], "author");
         until("the case is open", || cases(&bank) == [json!(cheat)]);
+        claim(&bank, &binu, "Binu");
+        until("Mallory owes Ravi and the bank", || debts(&bank).len() == 2);
+        let owed = debts(&bank);
 
         println!("payments that the old gateway never sees");
         link_devices(&asha, &binu, [false, false]);
@@ -46,6 +63,8 @@ fn documented_upgrade_keeps_wallets_box_payments_and_case() {
             sell(&shop, &meena, "20", root);
             expect_all(&unsettled, "received");
         });
+        assert_eq!(debts(&bank), owed);
+        wait_for_funds(&bank, "Ravi", 500_000);
 
         println!("old devices and the new gateway");
         link_devices(&asha, &binu, [true, true]);
@@ -53,6 +72,7 @@ fn documented_upgrade_keeps_wallets_box_payments_and_case() {
         expect_all(&pay_each_other(&asha, &binu), "settled");
         sell(&shop, &meena, "5", root);
         wait_for_funds(&bank, "Tea Stall", 509_500);
+        claim(&bank, &lata, "Lata");
 
         println!("a new box and shop, and an old payer");
         village_box.stop().unwrap();
@@ -72,17 +92,29 @@ fn documented_upgrade_keeps_wallets_box_payments_and_case() {
         println!("the old gateway's case, once its payees can no longer claim");
         bank.advance(11);
         assert_eq!(cases(&bank), [json!(cheat)]);
+        bank.command(&["account", "fund", text(&bank.account("Mallory")["account"]), "2000"]);
         bank.command(&["case", "close", &cheat]);
-        for (name, minor) in [("Asha", 501_000), ("Binu", 501_000), ("Mallory", 498_000)] {
-            wait_for_funds(&bank, name, minor);
+        until("Mallory has repaid everybody", || debts(&bank).is_empty());
+        for (name, _) in payees {
+            wait_for_funds(&bank, name, 550_000);
         }
+        wait_for_funds(&bank, "Mallory", 100_000);
         assert_eq!(bank.command(&["audit"])["ok"], true);
     });
 }
 
-/// Runs the commands of "Upgrade a bank", and `meanwhile` once the gateway has stopped. The test's
-/// own process and programs stand in for systemd and apt.
+/// Runs the commands of "Upgrade a bank" between the changelog's steps, and `meanwhile` once the
+/// gateway has stopped. The test's own process and programs stand in for systemd and apt.
 fn upgrade_by_manual(bank: &mut Bank, root: &Path, mut meanwhile: impl FnMut()) {
+    let (second, key) = (root.join("second"), root.join("backup-key.txt"));
+    make_dir(&second).unwrap();
+    let settings = format!(
+        "mirror = '{0}/mirror.sqlite'\noperations_file = '{0}/operations'\nbackup_recipients = '{1}'",
+        second.display(),
+        make_identity(&key).unwrap()
+    );
+    configure(&bank.node().dir, &settings).unwrap();
+
     let section = MANUAL.split("\n## ").find(|it| it.starts_with("Upgrade a bank\n")).unwrap();
     let blocks = section.split("```sh").skip(1).map(|it| it.split("```").next().unwrap());
     for line in blocks.flat_map(str::lines).map(str::trim).filter(|it| !it.is_empty()) {
@@ -107,6 +139,10 @@ fn upgrade_by_manual(bank: &mut Bank, root: &Path, mut meanwhile: impl FnMut()) 
     assert_eq!(status["version"], env!("CARGO_PKG_VERSION"));
     assert_eq!(status["upgrade"]["format"], hundi_journal::event::FORMAT);
     assert_eq!(status["upgrade"]["is_pending"], false);
+    // A test bank always has findings, but a key that opens no backup gets no report.
+    let doctor = bank.node().command(&["--json", "doctor", "--identity"]).arg(key).output();
+    let report: Value = serde_json::from_slice(&doctor.unwrap().stdout).unwrap();
+    assert!(report["findings"].is_array(), "{report}");
 }
 
 /// Enrols a web wallet with 5,000.00, and connects it to the village box.
@@ -130,21 +166,36 @@ fn join<'d>(bank: &Bank, driver: &'d Driver, name: &str, village_box: &Value) ->
     phone
 }
 
-/// Lets Mallory spend the same 10.00 at both payees, who then go online. Returns her author ID.
-fn double_spend(bank: &Bank, payees: [&Device; 2]) -> String {
+/// Lets copies of Mallory's phone spend the same 500.00 at each payee, who is left offline. She has
+/// only the 1,000.00 of her limit. Returns her author ID.
+fn double_spend(bank: &Bank, payees: [&Device; 4]) -> String {
     let mut mallory = bank.enrol("Mallory", Previous, Init);
+    bank.withdraw_balance("Mallory");
     mallory.disconnect();
-    let copy = mallory.copy("Copy");
-    for (payer, payee) in [&mallory, &copy].into_iter().zip(payees) {
+    for (number, payee) in payees.into_iter().enumerate() {
         payee.disconnect();
-        payer.connect(false, &[payee]);
-        payee.connect(false, &[payer]);
-        payer.pay(payee).expect("received");
-        payer.disconnect();
-        payee.disconnect();
+        mallory.copy(&format!("Copy-{number}")).pay_by_code(payee, 50_000);
     }
-    payees.iter().for_each(|payee| payee.connect(true, &[]));
     mallory.author()
+}
+
+/// Connects a covered payee of the double spend, and waits until the bank has paid its claim.
+fn claim(bank: &Bank, payee: &Device, name: &str) {
+    payee.connect(true, &[]);
+    // A device that has joined its bank claims by itself.
+    payee.wait_for("a claim", "/v1/cover", |it| it["claims_due"] != 0 || it["used_minor"] != 0);
+    payee.renew_cover(bank);
+    wait_for_funds(bank, name, 550_000);
+}
+
+/// Returns the unpaid sales, sorted.
+fn debts(bank: &Bank) -> Vec<String> {
+    let listed = bank.command(&["debts"]);
+    let fields = ["account", "payee", "owed_minor", "set_aside_minor", "paid_by"];
+    let rows = listed["debts"].as_array().unwrap().iter();
+    let mut rows = Vec::from_iter(rows.map(|row| json!(fields.map(|it| &row[it])).to_string()));
+    rows.sort_unstable();
+    rows
 }
 
 /// Makes a sale that reaches the shop through the box, or through the bank if both are online.
