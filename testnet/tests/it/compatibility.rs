@@ -117,6 +117,41 @@ fn old_devices_keep_paying_after_a_gateway_upgrade() {
     assert_eq!(bank.command(&["audit"])["ok"], true);
 }
 
+#[test]
+#[ignore = "compatibility: needs previous-release"]
+fn old_supplier_is_paid_from_an_advance_before_the_sale_settles() {
+    let root = tempfile::tempdir().unwrap();
+    let bank = Bank::create(root.path(), Current);
+    let shop = bank.enrol("Sita", Current, Init);
+    let [asha, supplier] = ["Asha", "Ravi"].map(|name| bank.enrol(name, Previous, Init));
+    bank.withdraw_balance("Sita");
+    bank.command(&["operate", "provision", "6000", "--currency=INR"]);
+    bank.command(&["cover", &shop.author(), "4000", "--advance=2000"]);
+    shop.wait_for("the offer", "/v1/cover", |it| it["advance_offered_minor"] == 200_000);
+    shop.post("/v1/cover", &json!({ "advance_minor": 200_000 }));
+    shop.wait_for("the bank's answer", "/v1/cover", |it| it["advance_pending"] == false);
+    shop.wait_for("the loan", "/v1/balance", |it| {
+        it["left_minor"] == 100_000 && it["withheld_minor"].as_u64() >= Some(150_000)
+    });
+
+    [&shop, &asha, &supplier].into_iter().for_each(Device::disconnect);
+    assert_eq!(asha.pay_by_code(&shop, 50_000)["guaranteed"], true);
+    let paid = shop.pay_by_code(&supplier, 140_000);
+    assert_eq!(json!([paid["kind"], paid["amount_minor"]]), json!(["payment", 140_000]));
+    supplier.connect(true, &[]);
+    supplier.wait_for("the money", "/v1/balance", |it| it["received_settled_minor"] == 140_000);
+    assert_eq!(bank.account("Sita")["advance_spent_minor"], 40_000);
+
+    shop.connect(true, &[]);
+    for (name, minor) in [("Asha", 450_000), ("Sita", 10_000), ("Ravi", 640_000)] {
+        wait_for_funds(&bank, name, minor);
+    }
+    assert_eq!(bank.account("Sita")["advance_spent_minor"], 0);
+    assert_eq!(bank.command(&["case", "list"])["cases"], json!([]));
+    assert_eq!(bank.command(&["debts"])["debts"], json!([]));
+    assert_eq!(bank.command(&["audit"])["ok"], true);
+}
+
 fn settles_on_every_route(gateway: Release, devices: [(Release, Enrolment); 2]) {
     let root = tempfile::tempdir().unwrap();
     let bank = Bank::create(root.path(), gateway);

@@ -324,7 +324,7 @@ impl Device {
         self.process.client().patient().get(path).unwrap()
     }
 
-    fn post(&self, path: &str, body: &Value) -> Value {
+    pub(crate) fn post(&self, path: &str, body: &Value) -> Value {
         let response = self.process.client().patient().post(path, body);
         response.unwrap_or_else(|error| panic!("{}: POST {path}: {error}", self.name))
     }
