@@ -97,11 +97,12 @@ const when = ({ time }) => `${day(time)}, ${clock(time)}`;
  * @param {string} text
  */
 export async function recordReceipt(text) {
-  const { payment: ref, pays_request: paysRequest, age_s: age, name, ...fields } = await ask("/v1/receipts/verify", { text });
+  const { payment: ref, pays_request: paysRequest, is_shared: isShared, age_s: age, name, ...fields } =
+    await ask("/v1/receipts/verify", { text });
   const sale = openSale();
   const memo = isAddressed(fields, sale) ? sale.memo : "";
   const payment = { ...fields, ref, name: name ?? undefined, memo, direction: "in", kind: "payment", state: "settled", returned_minor: 0 };
   markTold(ref);
   const { was_listed: isKnown } = await ask("/v1/wallet/receipts", { text, memo });
-  return { payment, isKnown, isOld: age > FRESH_S, isForeign: Boolean(fields.request) && !paysRequest };
+  return { payment, isKnown, isShared, isOld: age > FRESH_S, isForeign: Boolean(fields.request) && !paysRequest };
 }

@@ -6,7 +6,7 @@ import { Bar, Dock, Sum, Yet } from "/page/parts.js";
 import { bankNow, called, dayOf, isRefundable, latest, madeAt, sureness, why } from "/page/payment.js";
 import { changeOwed } from "/page/sale-change.js";
 import { idOf, isAddressed, matchSale, paidInAll } from "/page/sale-match.js";
-import { countTowards, decline } from "/page/sale.js";
+import { countTowards, decline, noteArrivals } from "/page/sale.js";
 import { Slip } from "/page/slip.js";
 import { paidTowards, requestRest, wholeOf } from "/page/voucher-sale.js";
 import { clock, day, money, say } from "/page/words.js";
@@ -75,6 +75,12 @@ export function CheckPayment(/** @type {any} */ { payment: scanned, verdict, sal
     received(payment, sale);
     go("Refund", changeOwed([payment, ...payment.earlier ?? []]).map((it) => ({ payment: it.payment, initial: it.minor }))[0]);
   };
+  const takeHere = () => {
+    const next = matchSale(payment, sale, { isScanned: true });
+    if (next === "paid" || next === "no-sale") return received({ ...payment, isScanned: true }, next === "paid" && sale);
+    noteArrivals([payment]);
+    go("CheckPayment", { payment, verdict: next, sale });
+  };
   const action = verdict === "too-little" ? html`<button class="do" onClick=${askForRest}>${say("sale-ask", { sum })}</button>`
     : verdict === "too-much" && isRefundable(payment) && html`<button class="do" onClick=${giveChange}>${say("refund-do", { sum })}</button>`;
   const asked = sale?.request.amount_minor;
@@ -86,5 +92,6 @@ export function CheckPayment(/** @type {any} */ { payment: scanned, verdict, sal
         ${sale && html`<p class="lead">${asked ? say("match-open-sum", { sum: money(asked, payment.currency) }) : say("match-open")}</p>`}</div>
       <${Problem} text=${problem} /></${Slip}>
     ${verdict.startsWith("too-") && html`<div class="links"><button class="text" onClick=${() => received(payment, sale)}>${say("match-accept")}</button></div>`}
+    ${verdict === "any-till" && html`<div class="links"><button class="text" onClick=${takeHere}>${say("match-take-here")}</button></div>`}
     <${Dock}><button class=${action ? "or" : "do"} onClick=${() => go(sale ? "Ask" : "Home")}>${say("back")}</button>${action}</${Dock}></section>`;
 }

@@ -6,7 +6,8 @@
  *   time?: number, signed_at?: number, earlier?: Payment[] }} Payment `earlier` are its payer's other payments towards the sale.
  * @typedef {{ request: { request: string, amount_minor?: number | null }, replaced?: string[], time?: number, arrivals?: string[] }} Sale
  *   `replaced` are the IDs of its earlier requests, and `arrivals` those of the payments that arrived while it was open.
- * @typedef {"paid" | "no-sale" | "unconfirmed" | "too-little" | "too-much" | "other-sale" | "earlier" | "seen" | "refund"} Verdict
+ * @typedef {"paid" | "no-sale" | "unconfirmed" | "too-little" | "too-much" | "other-sale" | "earlier" | "seen" | "refund"
+ *   | "any-till"} Verdict
  */
 
 /** How the ID of a request for one sale begins. A code on the wall has another beginning. */
@@ -31,11 +32,12 @@ export const paidInAll = ({ amount_minor: minor, earlier = [] }) => earlier.redu
  * `unconfirmed` if it arrived by itself, because anybody may have sent it.
  * @param {Payment} payment
  * @param {Sale | null | undefined} sale
- * @param {{ isScanned?: boolean, isKnown?: boolean, isOld?: boolean, isForeign?: boolean }} facts `isKnown` if the shop had it before
- *   this scan, `isOld` if the bank's receipt says so, and `isForeign` if it pays a request of another till.
+ * @param {{ isScanned?: boolean, isKnown?: boolean, isOld?: boolean, isForeign?: boolean, isShared?: boolean }} facts `isKnown` if the
+ *   shop had it before this scan, `isOld` if the bank's receipt says so, `isForeign` if it pays a request of another till, and
+ *   `isShared` if the other tills accept its receipt too.
  * @returns {Verdict}
  */
-export function matchSale(payment, sale, { isScanned = false, isKnown = false, isOld = false, isForeign = false } = {}) {
+export function matchSale(payment, sale, { isScanned = false, isKnown = false, isOld = false, isForeign = false, isShared = false } = {}) {
   const [isOwn, asked] = [isAddressed(payment, sale), sale?.request.amount_minor];
   if (isOwn && payment.amount_minor === asked) return "paid";
   if (!isOwn) {
@@ -43,6 +45,7 @@ export function matchSale(payment, sale, { isScanned = false, isKnown = false, i
     if (payment.kind === "refund") return asked ? "refund" : "no-sale";
     if (isForeign || (sale && isForOneSale(payment))) return "other-sale";
     if (isOld || payment.signed_at || Number(payment.time) < Number(sale?.time) - FRESH_S) return "earlier";
+    if (isShared) return "any-till";
     if (!sale) return "no-sale";
   }
   if (asked && paidInAll(payment) !== asked) return paidInAll(payment) < asked ? "too-little" : "too-much";

@@ -68,4 +68,8 @@ pub struct VerifiedReceipt {
     pub request: Option<String>,
     /// Whether the paid request is still open on this device, and the amount covers it.
     pub pays_request: bool,
+    /// Whether the account's other devices can accept this receipt too, because the payment names no
+    /// till. Hand over nothing until you know that none of them has.
+    #[serde(default)]
+    pub is_shared: bool,
 }

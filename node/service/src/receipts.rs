@@ -24,6 +24,7 @@ pub(crate) fn verify(engine: &Engine, text: &str, now: u32) -> Result<VerifiedRe
         request: receipt.request.map(|request| request.to_string()),
         // Requests are unsigned, so a payer can lower the amount in one before paying it.
         pays_request: requested.is_some_and(|amount| amount <= receipt.amount),
+        is_shared: receipt.devices.len() > 1,
     })
 }
 

@@ -57,6 +57,12 @@ fn accept(client: &Client, text: &str, request: Option<String>) -> Result<Report
     if recorded.is_replay || client.dir().join(ACCEPTED).join(&receipt.payment).exists() {
         return refuse("you already accepted this receipt: nothing new was paid");
     }
+    if receipt.is_shared {
+        return refuse(
+            "the bank paid your account, but your other devices can accept this receipt too: ask \
+             at each before you hand over goods",
+        );
+    }
     let note = match receipt.request.clone() {
         Some(request) if receipt.pays_request => {
             // Withdraw the request, so that a second payment of it is returned to its payer.

@@ -52,6 +52,14 @@ pub async fn record_code(
     }
 }
 
+/// Returns the phone that [`record_code`] stored for the payment that credited the shop.
+pub(super) fn recorded_phone(
+    db: &dyn Database,
+    credit: &[u8; 16],
+) -> Result<Option<PublicKey>, StoreError> {
+    Ok(CODE_PHONES.get(db, credit)?.map(PublicKey))
+}
+
 /// Labels the shop's incoming payments that `phone` did not receive: `other` if another of its
 /// phones did, otherwise `none`. Returns nothing unless the account has several phones in use.
 pub async fn taken_elsewhere(
@@ -124,9 +132,7 @@ impl PhoneFinder {
             (Ok(PaymentId(id)), _) if payment_codes::request(&id).is_some() => {
                 self.of_single_use_code(id)
             }
-            (Ok(PaymentId(id)), _) if self.phones.len() > 1 => {
-                CODE_PHONES.get(db, &id)?.map(PublicKey)
-            }
+            (Ok(PaymentId(id)), _) if self.phones.len() > 1 => recorded_phone(db, &id)?,
             _ => payment.parse().ok().and_then(|entry| self.of_entry(&entry)),
         };
         Ok(found.filter(|it| self.phones.contains_key(it)))

@@ -2,7 +2,7 @@
 //! network. They are derived from the journal, signed on demand and never stored.
 
 use super::pay::read_own_payment;
-use super::payment_codes;
+use super::{payment_codes, phone_sales};
 use hundi_api::codes::ReceiptCode;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::command::read;
@@ -15,7 +15,6 @@ use hundi_gateway_storage::db::holds::counterparty_name;
 use hundi_gateway_types::base::display_name::fit_name;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::base::payment_id::PaymentId;
-use hundi_gateway_types::base::terminal_key;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
@@ -109,9 +108,13 @@ async fn sign_receipt(app: &Service, credit: Posting) -> Result<ReceiptCode, Pro
         credit;
     let state = app.bank.ask(move |bank| (active_devices(bank, to), rotated_certificates(bank)));
     let (mut devices, certificates) = state.await?;
-    // If the payment was for one device's single-use QR code, name only that device, so that the
-    // shop's other devices reject the receipt.
-    let till = devices.iter().copied().find(|it| payment_codes::is_sale_of(&reference, it, amount));
+    // Name only the device whose code was paid, so that the shop's other devices reject the receipt.
+    // Otherwise each of them sees that it is not the only one named, and does not count a sale.
+    let printer = app.with_db(move |db| phone_sales::recorded_phone(db, &reference)).await?;
+    let till = devices
+        .iter()
+        .copied()
+        .find(|it| printer == Some(*it) || payment_codes::is_sale_of(&reference, it, amount));
     if let Some(till) = till {
         devices = vec![till];
     }
@@ -152,10 +155,9 @@ async fn sign_receipt(app: &Service, credit: Posting) -> Result<ReceiptCode, Pro
 
 /// Lists an account's devices that are not blocked, newest first.
 fn active_devices(bank: &Bank, account: CustomerId) -> Vec<PublicKey> {
-    let keys = bank.customers().get(&account).into_iter().flat_map(|it| it.authors.iter().copied());
-    let is_active = |key: &PublicKey| bank.authors().get(key).is_some_and(|it| it.freeze.is_none());
+    let phones = phone_sales::phones(bank, account).into_iter();
     let mut keys: Vec<_> =
-        keys.filter(|key| is_active(key) && !terminal_key::is_terminal(bank, key)).collect();
+        phones.filter_map(|(key, is_frozen)| (!is_frozen).then_some(key)).collect();
     keys.sort_by_key(|key| Reverse(bank.authors().get_index_of(key)));
     keys
 }

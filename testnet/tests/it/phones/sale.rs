@@ -107,8 +107,9 @@ fn only_money_that_was_asked_for_matches_sale() {
     let request = json!({ "request": this, "amount_minor": 300 });
     let sale = json!({ "request": request, "replaced": [expired], "arrivals": ["during"] });
     let any_sum = json!({ "request": { "request": this } });
-    let [scanned, known, old, foreign] = ["isScanned", "isKnown", "isOld", "isForeign"]
-        .map(|fact| json!({ "isScanned": true, fact: true }));
+    let [scanned, known, old, foreign, shared] =
+        ["isScanned", "isKnown", "isOld", "isForeign", "isShared"]
+            .map(|fact| json!({ "isScanned": true, fact: true }));
     for (id, kind, request, minor, sale, facts, expected) in [
         ("a", "payment", this, 300, &sale, &json!({}), "paid"),
         ("a", "payment", this, 300, &sale, &known, "paid"),
@@ -123,6 +124,9 @@ fn only_money_that_was_asked_for_matches_sale() {
         ("during", "payment", wall, 300, &sale, &known, "paid"),
         ("a", "payment", wall, 300, &sale, &old, "earlier"),
         ("a", "payment", wall, 300, &sale, &foreign, "other-sale"),
+        ("a", "payment", "", 300, &sale, &shared, "any-till"),
+        ("a", "payment", "", 301, &sale, &shared, "any-till"),
+        ("a", "payment", "", 300, &Value::Null, &shared, "any-till"),
         ("yesterday", "payment", wall, 300, &sale, &json!({}), "earlier"),
         ("refunded", "payment", wall, 300, &sale, &scanned, "seen"),
         ("a", "refund", "", 300, &sale, &scanned, "refund"),

@@ -212,6 +212,7 @@ fn pay_in_every_way(
             let receipt = shop.verify(text(&payer.receipt(&paid)["code"]));
             assert_eq!(receipt["amount_minor"], price, "{row}: {receipt}");
             assert_eq!(receipt["pays_request"], payee == Payee::SaleCode, "{row}");
+            assert_eq!(receipt["is_shared"], false, "{row}");
             verified.push([receipt["payment"].clone(), receipt["time"].clone()]);
         }
     }
@@ -305,6 +306,38 @@ fn cli_accepts_receipt_once_for_matching_sale() {
     assert!(accept(&other).is_err());
     assert_eq!(accept(&sale).unwrap()["amount_minor"], PRICE);
     assert!(accept(&sale).is_err());
+}
+
+#[test]
+#[ignore = "quick: needs page"]
+fn two_offline_tills_never_both_accept_one_receipt() {
+    let mut bank = Counter::open().unwrap();
+    let [asha, front] = ["Asha", "Ravi"].map(|name| Party::join(&bank, name));
+    let (hundi, dir) = (Binaries::find().unwrap().hundi, bank.dir().join("back"));
+    let back = |args: &[&str]| run_json::<Value>(&hundi, &dir, args).map_err(|it| it.to_string());
+    let invitation = json!({ "account": front.account, "limit_minor": 100_000 });
+    let invited = admin(&bank, "/v1/invitations", &invitation);
+    let joined = back(&["join", text(&invited["url"])]).unwrap();
+    admin(&bank, "/v1/invitations/confirm", &json!({ "digits": joined["digits"] }));
+    let args = ["--no-mdns", "--listen", "127.0.0.1:0"].map(str::to_owned);
+    let _back = Process::start(&hundi, &dir, &bank.dir().join("back.log"), &args).unwrap();
+    until("it has a limit", || back(&["balance"]).unwrap()["left_minor"] == 100_000);
+    let wall = front.phone.post("/v1/requests", json!({ "standing": true }))["uri"].take();
+    let sale = back(&["request", "3"]).unwrap()["uri"].take();
+    let [of_wall, of_sale, of_number] =
+        [(&wall, "wall"), (&sale, "sale"), (&front.account, "number")]
+            .map(|(to, key)| asha.receipt(&asha.pay(to, key))["code"].take());
+    bank.close().unwrap();
+    let accept_at_back = |code: &Value| back(&["receipt", text(code)]);
+
+    assert_eq!(front.verify(text(&of_wall))["is_shared"], false);
+    assert!(accept_at_back(&of_wall).unwrap_err().contains("another shop or till"));
+
+    assert_eq!(front.verify(text(&of_sale))["code"], "receipt-other-payee");
+    assert_eq!(accept_at_back(&of_sale).unwrap()["amount_minor"], PRICE);
+
+    assert_eq!(front.verify(text(&of_number))["is_shared"], true);
+    assert!(accept_at_back(&of_number).unwrap_err().contains("your other devices"));
 }
 
 #[test]
