@@ -83,6 +83,10 @@ pub const KEEP_ALIVE_MS: u64 = 5_000;
 /// Time that a closing link waits for its remaining data to be acknowledged.
 pub const CLOSING_MS: u64 = 1_000;
 
+/// Time for which a change of id and address waits for connections to end, before it cuts them. A
+/// payment takes seconds, and a peripheral closes an idle link after 30 s.
+pub const ROTATION_WAIT_MS: u64 = 60_000;
+
 /// Default limit on simultaneous connections, inbound and outbound together. Phones guarantee at
 /// most 7, shared with headsets and watches.
 pub const CONNECTIONS_MAX: usize = 4;

@@ -194,7 +194,7 @@ impl Radio {
         let advertise = fingerprint.map(|(_, since_ms)| since_ms + self.config.advertise_ms);
         let scan = self.scan.deadline(self.want());
         let others =
-            [Some(self.rotate_at_ms), advertise, scan, self.choose_at_ms, self.expecting_until_ms];
+            [self.rotation_deadline(), advertise, scan, self.choose_at_ms, self.expecting_until_ms];
         links.chain(others.into_iter().flatten()).min()
     }
 

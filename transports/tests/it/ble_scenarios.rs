@@ -278,6 +278,27 @@ fn bluetooth_address_rotates_periodically_and_for_each_payment_request() {
     assert!(before != during && during != simulator.address(0));
 }
 
+/// A peer that keeps its link busy neither sees the next identity nor prevents it.
+#[test]
+fn connection_never_outlasts_address_rotation() {
+    let mut simulator = village(&[9], RadioConditions::default());
+    let peer = simulator.add(Config { rotate_ms: 90_000_000, ..Config::new(b"village") });
+    let identity = |it: &BleSimulator| (it.address(0), it.radio(0).beacon().unwrap().id);
+    let old = identity(&simulator);
+    simulator.connect(peer, 0);
+    let link = ups(&history(&mut simulator, peer, 2_000))[0];
+    while simulator.connections() > 0 {
+        assert_eq!(identity(&simulator), old);
+        assert!(simulator.now_ms <= 21 * 60_000, "the peer prevents the rotation");
+        simulator.send(peer, link, &[1]).unwrap();
+        let until_ms = simulator.now_ms + 5_000;
+        history(&mut simulator, 0, until_ms);
+    }
+    assert!(simulator.now_ms >= 11 * 60_000, "cut early, at {}", simulator.now_ms);
+    let new = identity(&simulator);
+    assert!(new.0 != old.0 && new.1 != old.1);
+}
+
 #[test]
 fn radio_reconnects_after_power_cycle() {
     let mut simulator = village(&[1, 2], RadioConditions::default());

@@ -69,6 +69,11 @@ impl Connection {
         self.paused && (self.link.is_open() || self.gone)
     }
 
+    /// Returns whether the connection is open, and the driver has not been told to close it.
+    pub(super) fn is_kept(&self) -> bool {
+        !self.gone && !self.disconnect_requested
+    }
+
     pub(super) fn next_event(&mut self, now_ms: u64) -> Option<Event> {
         if core::mem::take(&mut self.replaced) {
             return Some(Event::Down(CloseReason::Cut));

@@ -1,7 +1,8 @@
 //! Scheduling of the radio's advertising, scanning and outgoing connections.
 
 use crate::ble::advertisement::Advertisement;
-use crate::ble::radio::{Attempt, Output, Radio, Role};
+use crate::ble::limits::ROTATION_WAIT_MS;
+use crate::ble::radio::{Attempt, Connection, Output, Radio, Role};
 use crate::ble::scan::{Step, Want};
 
 impl Radio {
@@ -14,11 +15,7 @@ impl Radio {
         if !self.powered {
             return;
         }
-        if now_ms >= self.rotate_at_ms {
-            let [a, b, c, d, ..] = self.entropy.next();
-            (self.id, self.new_address) = ([a, b, c, d], true);
-            self.rotate_at_ms = now_ms + self.rotation_ms();
-        }
+        self.plan_rotation(now_ms, outputs);
         self.plan_advertising(now_ms, outputs);
         for step in self.scan.steps(now_ms, self.want()) {
             outputs.push(match step {
@@ -27,6 +24,38 @@ impl Radio {
             });
         }
         self.plan_connecting(now_ms, outputs);
+    }
+
+    /// Changes the id and address, but only between connections: one that outlasted the change would
+    /// link the old identity to the new. A peer cannot put that off by staying connected.
+    fn plan_rotation(&mut self, now_ms: u64, outputs: &mut Vec<Output>) {
+        if self.rotation_deadline().is_none_or(|at_ms| now_ms < at_ms) {
+            return;
+        }
+        if self.is_unconnected() {
+            let [a, b, c, d, ..] = self.entropy.next();
+            (self.id, self.new_address) = ([a, b, c, d], true);
+            self.rotate_at_ms = now_ms + self.rotation_ms();
+            return;
+        }
+        for (id, connection) in self.connections.iter_mut().filter(|(_, it)| it.is_kept()) {
+            connection.disconnect_requested = true;
+            outputs.push(Output::Disconnect { connection: *id });
+        }
+    }
+
+    /// Returns the time at which to rotate, or to cut the connections that prevent it. Returns `None`
+    /// if only connections and attempts are left that end by themselves.
+    pub(super) fn rotation_deadline(&self) -> Option<u64> {
+        if self.is_unconnected() {
+            return Some(self.rotate_at_ms);
+        }
+        let can_cut = self.connections.values().any(Connection::is_kept);
+        can_cut.then_some(self.rotate_at_ms + ROTATION_WAIT_MS)
+    }
+
+    fn is_unconnected(&self) -> bool {
+        self.occupied() == 0 && self.connecting.is_none()
     }
 
     /// Returns a random time until the next change of id and address, from 2/3 to 4/3 of the
@@ -106,6 +135,10 @@ impl Radio {
                 self.connecting = Some(Attempt { address, session: Some(search.session) });
                 outputs.push(Output::Connect { address, psm });
             }
+            return;
+        }
+        // A new mesh connection would delay a rotation that is due.
+        if now_ms >= self.rotate_at_ms {
             return;
         }
         let (chosen, next) = self.contacts.choose(now_ms, &self.local_state());
