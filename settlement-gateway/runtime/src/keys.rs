@@ -317,8 +317,8 @@ pub fn rotate_sealing(home: &Home, access: &Access) -> Result<SealingKey, KeysEr
 }
 
 /// Returns the public half of the HSM's newest sealing key, if the bank has an HSM.
-pub(crate) fn newest_sealing_in_hsm(home: &Home) -> Option<String> {
-    HsmFile::read(home).ok()??.sealing.into_iter().next()
+pub(crate) fn newest_sealing_in_hsm(home: &Home) -> Result<Option<String>, HomeError> {
+    Ok(HsmFile::read(home)?.and_then(|it| it.sealing.into_iter().next()))
 }
 
 /// Returns the public halves of the signing keys in a demo's key file, if there is one.

@@ -178,10 +178,13 @@ async fn of_stores(app: &Service) -> Result<Vec<Finding>, Problem> {
         let fix = "make the gateway's user the owner of the database and its tables, leave room for a copy of the largest, and end any long transaction";
         Finding::new("disks", format!("erased customers may still be in PostgreSQL's files: {why}"), fix)
     }));
-    if status::have_keys_changed(app) {
+    if let Err(error) = BankFiles::read_keys(&app.deployment.dir) {
+        let problem = format!("the list of the bank's keys cannot be read: {error}");
+        findings.push(Finding::new("keys", problem, "repair that before you stop the gateway"));
+    } else if status::have_keys_changed(app) {
         let dir = app.deployment.dir.clone();
-        if let Err(problem) = app.with_db(move |db| BankFiles::save_pending(&dir, db)).await {
-            tracing::warn!(?problem, "cannot store the new certificates; will retry");
+        if let Err(error) = app.with_db(move |db| Ok(BankFiles::save_pending(&dir, db))).await? {
+            tracing::warn!(%error, "cannot store the new certificates; will retry");
         }
         findings.push(Finding::new(
             "keys",

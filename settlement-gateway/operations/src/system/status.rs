@@ -6,6 +6,7 @@ use hundi_api::mesh::{Dial, Peer, Reach};
 use hundi_engine::Engine;
 use hundi_gateway_runtime::keys::HSM_FILE;
 use hundi_gateway_runtime::keys::certificates::CERTIFICATES_FILE;
+use hundi_gateway_runtime::recovery::files::BankFiles;
 use hundi_gateway_runtime::telemetry::health::HealthSnapshot;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::access::MANAGE_FUNDS;
@@ -101,7 +102,8 @@ async fn status(Call { app, .. }: Call) -> Result<Status, Problem> {
         mesh: mesh(&app).await?,
         protection,
         expiring_keys: super::expiring_keys::of_bank(&app).await?,
-        keys_changed: have_keys_changed(&app),
+        // A damaged file is no rotation, and a restart would fail on it. `doctor` reports it.
+        keys_changed: have_keys_changed(&app) && BankFiles::read_keys(&app.deployment.dir).is_ok(),
         findings: super::doctor::latest(&app),
         jobs: app.monitor.jobs.list(),
         version: version::VERSION.to_owned(),

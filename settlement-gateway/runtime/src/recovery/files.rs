@@ -61,18 +61,24 @@ impl BankFiles {
 
     /// Stores the certificates and the HSM's newest sealing key in `dir`, so that a rotation or
     /// retirement survives the loss of that directory before the next start.
-    pub fn save_pending(dir: &Path, db: &dyn Database) -> Result<(), StoreError> {
-        let Ok(home) = Home::open(dir) else { return Ok(()) };
-        let installed = load_installed(&home).ok();
-        let Some((mut stored, installed)) = Self::load(db)?.zip(installed) else { return Ok(()) };
-        let pending = Vec::from_iter(installed.iter().map(|it| BASE64.encode(&it.encode())));
-        let sealing = keys::newest_sealing_in_hsm(&home).filter(|it| !stored.sealing.contains(it));
+    pub fn save_pending(dir: &Path, db: &dyn Database) -> Result<(), RebuildError> {
+        let Some(mut stored) = if_migrated(Self::load(db))? else { return Ok(()) };
+        let (pending, sealing) = Self::read_keys(dir)?;
+        let sealing = sealing.filter(|it| !stored.sealing.contains(it));
         if stored.pending != pending || sealing.is_some() {
             stored.pending = pending;
             stored.sealing.splice(0..0, sealing);
             db.change(&[STORED.forgetting(KEY), STORED.adding(KEY, None, &stored)?])?;
         }
         Ok(())
+    }
+
+    /// Reads the certificates in `dir` as Base64, and the HSM's newest sealing key if there is one.
+    pub fn read_keys(dir: &Path) -> Result<(Vec<String>, Option<String>), RebuildError> {
+        let home = Home::open(dir)?;
+        let installed = load_installed(&home)?;
+        let certificates = installed.iter().map(|it| BASE64.encode(&it.encode())).collect();
+        Ok((certificates, keys::newest_sealing_in_hsm(&home)?))
     }
 
     /// Like [`BankFiles::save_pending`], while no gateway runs. Leaves missing or copied books alone.
@@ -82,7 +88,7 @@ impl BankFiles {
             return Ok(());
         }
         let target = Target::open(home, settings, keys::number(home)?, Run::Real)?;
-        Ok(if_migrated(Self::save_pending(home.dir(), &*target.db))?)
+        Self::save_pending(home.dir(), &*target.db)
     }
 
     pub(crate) fn pending(&self) -> Vec<Vec<u8>> {

@@ -27,6 +27,21 @@ fn key_change_without_restart_is_restored() {
 }
 
 #[test]
+fn unreadable_certificates_are_reported_with_their_cause() {
+    let bank = Bank::new();
+    let (_process, api) = bank.start();
+    for (damage, cause) in [
+        ("echo damaged > bank/certificates", "bank/certificates: "),
+        ("rm bank/certificates", "bank/certificates is missing"),
+    ] {
+        bank.shell(damage);
+        let findings = api.read("/v1/doctor")["findings"].to_string();
+        assert!(findings.contains(cause) && !findings.contains("was rotated"), "{findings}");
+        assert_ne!(api.read("/v1/status")["keys_changed"], true);
+    }
+}
+
+#[test]
 fn lost_rotation_is_reported_until_it_is_repeated() {
     let bank = Bank::new();
     drop(bank.start());
