@@ -23,9 +23,13 @@ use crate::Refusal;
 use crate::flow::Host;
 use crate::routes::{DeviceView, Driver};
 use hundi_api::app::{Refresh, RefreshPart, Refreshed, WalletError};
+use hundi_api::wallet::{Withdraw, Withdrawn};
 use hundi_engine::Control;
 use serde::de::DeserializeOwned;
-use serde_json::Value;
+use serde_json::{Value, json};
+
+/// How long a withdrawal waits for the bank, in milliseconds. A shop without a network must not stall.
+const WITHDRAW_TIMEOUT_MS: u64 = 2_000;
 
 /// Registers the routes.
 pub(crate) fn routes<D: Driver>(driver: D) -> D {
@@ -76,6 +80,18 @@ async fn refresh(host: Host, Refresh { only, brief }: Refresh) -> Result<Refresh
     }
     refreshed.cursor = host.read(|it| Ok(it.engine.notes().cursor().to_string())).await?;
     Ok(refreshed)
+}
+
+/// Cancels an unpaid request on the device and, if it can be reached, at the bank, which would
+/// otherwise take an online payment for it.
+pub(crate) async fn withdraw(host: Host, body: Withdraw) -> Result<Withdrawn, WalletError> {
+    let order = crate::wallet::withdraw(&body)?;
+    let withdrawn = host.execute(order, None).await?;
+    if withdrawn.paid.is_none() {
+        let query = json!({ "about": body.request });
+        drop(host.bank("/v1/account/withdrawn", query, Some(WITHDRAW_TIMEOUT_MS)).await);
+    }
+    Ok(withdrawn)
 }
 
 /// Changes of the notes that are stored together.

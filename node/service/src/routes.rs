@@ -110,8 +110,8 @@ pub fn all<D: Driver>(driver: D) -> D {
         .find("/v1/requests/route", "Choose how to pay a request", |it, query| {
             payment_route::route(it, &query)
         })
-        .change("/v1/requests/withdraw", "Cancel an unpaid request", |_, request| {
-            wallet::withdraw(&request)
+        .flow("/v1/requests/withdraw", "Cancel an unpaid request", |host, body| {
+            Box::pin(app::withdraw(host, body))
         })
         .own("/v1/payments", "Pay a request from the offline limit", DriverRoute::Pay)
         .read("/v1/payments/{id}", "Get a payment", |it, ()| {

@@ -342,6 +342,22 @@ fn two_offline_tills_never_both_accept_one_receipt() {
 
 #[test]
 #[ignore = "quick: needs page"]
+fn withdrawn_request_takes_no_online_payment() {
+    let bank = Counter::open().unwrap();
+    let [asha, ravi] = ["Asha", "Ravi"].map(|name| Party::join(&bank, name));
+    let [told, offline] =
+        [(); 2].map(|()| ravi.phone.post("/v1/requests", json!({ "amount_minor": PRICE })));
+    let withdraw = |sale: &Value| {
+        ravi.phone.post("/v1/requests/withdraw", json!({ "request": sale["request"] }))
+    };
+    withdraw(&told);
+    assert_eq!(asha.pay(&told["uri"], "late")["code"], "request-over");
+    ravi.road.close();
+    assert!(withdraw(&offline)["paid"].is_null());
+}
+
+#[test]
+#[ignore = "quick: needs page"]
 fn shop_timestamps_sale_with_own_clock() {
     let mut bank = Counter::open().unwrap();
     let [asha, ravi] = ["Asha", "Ravi"].map(|name| Phone::joined(&bank, name));
