@@ -296,6 +296,8 @@ impl Rebuild<'_, '_> {
         if self.work.settle_paid_out(id, header, &opened) {
             return;
         }
+        // The journal may have closed a payout that is not among the replayed events.
+        self.direct.extend(self.work.direct_payout(&id).map(|it| it.entry));
         let Some(grant) = self.work.state().grant(&header.author.key, header.serial) else {
             return;
         };

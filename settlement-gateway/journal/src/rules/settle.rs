@@ -44,7 +44,8 @@ impl Work<'_> {
             && self.bank_time < u64::from(grant.grant.claim_until)
             && header.spent_total <= grant.grant.limit
             && !state.waiting_receipts.contains_key(&id)
-            && amount <= self.reserve(&key, grant);
+            && amount <= self.reserve(&key, grant)
+            && !self.was_claimed_unrecorded(&id, header);
         if !plain {
             return false;
         }

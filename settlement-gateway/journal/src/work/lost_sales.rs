@@ -1,6 +1,6 @@
 //! Counts what staff have [paid out](crate::state::lost_sales) against the sales that come back.
 
-use crate::books::account::Account;
+use crate::books::account::{Account, CustomerId};
 use crate::fact::LOST_SALE;
 use crate::input::{Operation, OperationKind};
 use crate::refusal::OperateError;
@@ -43,6 +43,17 @@ impl Work<'_> {
         let Some(Account::Customer(account)) = payee else { return false };
         let total = self.state().lost_sales.get(&(header.author.key, header.serial, account));
         total.is_some_and(|it| it.unmatched > 0)
+    }
+
+    /// Whether cover has credited the payee of an entry that the journal lacks. A closed payout is
+    /// only in the history, which this reads only if the payer has lost sales or been restored.
+    pub(crate) fn was_claimed_unrecorded(&self, id: &Hash, header: &Header) -> bool {
+        let (state, key) = (self.state(), header.author.key);
+        let parties = |byte| (key, header.serial, CustomerId([byte; 16]));
+        let has_lost_sales = state.lost_sales.range(parties(0)..=parties(u8::MAX)).next().is_some();
+        // Formats before 14 recorded no lost sale with a payout.
+        let is_restored = state.authors.get(&key).is_some_and(|it| it.unseen_above != u32::MAX);
+        (has_lost_sales || is_restored) && self.direct_payout(id).is_some()
     }
 
     pub(crate) fn record_lost_sale(&mut self, sale: &LostSale) {

@@ -575,6 +575,32 @@ fn second_restore_that_loses_the_checkpoint_pays_the_sale_once() {
 }
 
 #[test]
+#[ignore = "long: more payments than a checkpoint lists"]
+fn closed_payout_is_reversed_if_its_sale_settles_after_a_second_restore() {
+    for resolution in [Resolution::Charge, Resolution::WriteOff] {
+        let mut it = Unlinked::new();
+        it.world.fund(customer(1), 50);
+        it.claim().unwrap();
+        it.world.act(Action::Resolve(it.made[0].id, resolution)).unwrap();
+        assert_eq!(it.world.bank.payouts().count(), 0);
+        let records = Vec::from_iter(it.world.events.iter().filter_map(Record::of));
+        let (mut world, ..) = Unlinked::backup();
+        world.fund(customer(1), 50);
+        world.rebuild_from(&[], &records);
+        world.submit_one(&it.made[0].item);
+        // The first restored bank gets the sale in a rebuild instead, without an operations file.
+        let entries = it.made.iter().map(|it| it.item.clone());
+        let items = Vec::from_iter(it.world.records.iter().map(Item::encode).chain(entries));
+        it.world.rebuild_from(&items, &[]);
+        for world in [&world, &it.world] {
+            world.check();
+            let shown = (world.held(1), world.held(2), world.balance(Account::GuaranteePool));
+            assert_eq!(shown, (50, 20, POOL.into()), "{resolution:?}");
+        }
+    }
+}
+
+#[test]
 fn renewed_grants_bind_all_parts_to_the_maximum_payment() {
     for (limit, expected) in
         [(2_000, [(1_000, 500); 2]), (1_000, [(501, 500), (499, 499)]), (400, [(200, 200); 2])]
