@@ -130,7 +130,7 @@ impl Bank {
         let direct = all.filter(|it| it.is_direct).map(|it| it.entry).collect();
         let mut rebuild = Rebuild {
             now,
-            until: found.time.map_or(now, |time| now.min(time.into())),
+            until: found.time.map_or(work.bank_time, |time| now.min(time.into())),
             work: &mut work,
             accounts,
             receipts: Vec::new(),
@@ -182,7 +182,8 @@ struct Rebuild<'r, 'w> {
     accounts: &'r Accounts,
     /// The current time, Unix seconds.
     now: u64,
-    /// The latest time in a recovered bulletin (the bank's signed heartbeat), Unix seconds.
+    /// The latest time in a recovered bulletin (the bank's signed heartbeat), or else the journal's
+    /// bank time, Unix seconds. Deadlines use it, because the clock may be wrong.
     until: u64,
     receipts: Vec<Signed<Receipt>>,
     /// Indexes into `receipts` by entry, built on first use.

@@ -16,6 +16,9 @@ use hundi_ledger::record::entry::{Class, Kind, Position};
 use hundi_ledger::record::item::{Item, Subject};
 use hundi_ledger::record::proof::Claim;
 
+/// The first journal format in which a recovered bulletin starts bank time.
+const RECOVERED_TIME_FORMAT: u16 = 14;
+
 /// The cause and start time of a signing halt.
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Fault {
@@ -136,6 +139,13 @@ impl State {
         self.merge_recovered(network, item, at);
         let Ok(item) = Item::decode(network, item) else { return };
         self.acknowledged.insert(item.id());
+        // Books that are rebuilt without a backup would take their time from a clock that is ahead.
+        if let Item::Bulletin(record) = &item
+            && self.holds.format >= RECOVERED_TIME_FORMAT
+            && u64::from(record.time) <= at
+        {
+            self.time = self.time.or_from(record.time.into());
+        }
         if let Item::Checkpoint(record) = item {
             self.epoch = self.epoch.max(record.epoch.saturating_add(1));
             if let Some(author) = self.authors.get_mut(&record.author.key).map(Arc::make_mut)

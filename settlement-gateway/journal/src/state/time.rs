@@ -35,6 +35,12 @@ impl BankTime {
         self.time.saturating_add(CATCH_UP_FACTOR * counted).min(now).max(self.time)
     }
 
+    /// Starts a clock that has had no heartbeat from the `time` of a recovered one. The wait since
+    /// then counts as an outage.
+    pub(crate) fn or_from(self, time: u64) -> Self {
+        if self.time == 0 { Self { time, since: time } } else { self }
+    }
+
     /// Returns the clock state after a heartbeat (bulletin) signed at system time `now`.
     pub(crate) fn after_bulletin(self, now: u64) -> Self {
         let stopped = self.time != 0 && now > self.since.saturating_add(STOP_SECONDS);

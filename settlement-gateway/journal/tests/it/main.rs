@@ -26,6 +26,7 @@ mod payments;
 mod prepare;
 mod promise;
 mod rebuild;
+mod rebuild_clock;
 mod refunds;
 mod released;
 mod renewal;
