@@ -52,6 +52,12 @@ impl Clearing {
     pub fn total(&self) -> i128 {
         self.payments.iter().map(|it| i128::from(it.amount.minor())).sum()
     }
+
+    /// Returns the same clearing under another certificate.
+    #[must_use]
+    pub fn under(&self, certificate: u16) -> Self {
+        Self { certificate, ..self.clone() }
+    }
 }
 
 impl Record for Clearing {

@@ -184,6 +184,31 @@ fn restored_bank_clears_by_file_only_after_importing_its_old_files() {
 }
 
 #[test]
+fn clearing_file_is_signed_again_after_key_retirement() {
+    let dir = tempfile::tempdir().unwrap();
+    let (first, second) = (dir.path().join("first"), dir.path().join("second"));
+    let ([process, _other], [here, there], path) = have_paid(&first, &second);
+    let file = dir.path().join("clearing").display().to_string();
+    let (give, take) = (["clearing", "give", "--bank", "2", &file], ["clearing", "take", &file]);
+    json(&first, &give);
+    json(&second, &take);
+    let (mut payer, _) = open(&here, "Meena", 13, 1_000, 1_000);
+    here.submit(&[payer.pay(&payee_at(&there), 700).item]);
+    json(&first, &give);
+    process.terminate().unwrap();
+
+    json(&first, &["key", "retire", "2"]);
+    let (_process, _) = (spawn(&first), connect(&first));
+    json(&first, &give);
+    for expected in [[true, false], [true, true]] {
+        let taken = json(&second, &take);
+        assert_eq!([0, 1].map(|at| taken["clearings"][at]["known"] == true), expected);
+        assert_eq!(there.read(&path)["pending_minor"], 2_700);
+    }
+    audited(&there);
+}
+
+#[test]
 fn back_office_exports_and_imports_clearing_files() {
     let dir = tempfile::tempdir().unwrap();
     let (first, second) = (dir.path().join("first"), dir.path().join("second"));

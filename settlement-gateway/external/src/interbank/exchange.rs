@@ -8,16 +8,19 @@ use super::link::{self, Bytes, Request};
 use super::logs::{self, History, Log, with_history};
 use super::{Interbank, LinkState, Peer, lock};
 use hundi_gateway_payments::accounts::trial_balance::saturating_i64;
+use hundi_gateway_payments::offline::clearing::stale_records;
 use hundi_gateway_payments::offline::refusals;
 use hundi_gateway_payments::offline::remittances::{self, Received};
 use hundi_gateway_runtime::config::rails::Member;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_journal::clearing::Position;
-use hundi_ledger::id::Hash;
+use hundi_journal::rotation::StaleRecords;
+use hundi_ledger::id::{BankNumber, Hash};
 use hundi_ledger::money::Currency;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
+use std::mem;
 use std::sync::Arc;
 
 /// Records per log in one reply. A clearing has up to 16 KiB.
@@ -81,9 +84,40 @@ pub struct Reply {
 #[derive(Default, Serialize, Deserialize)]
 struct Tail {
     last: u32,
-    /// The hash of the latest record that both banks hold.
-    hash: Option<Bytes>,
+    #[serde(flatten)]
+    common: Fingerprint,
     records: Vec<Bytes>,
+}
+
+/// Identifies the latest record that both banks hold.
+#[derive(Clone, Default, Serialize, Deserialize)]
+struct Fingerprint {
+    /// The hash of its bytes, unless the other bank may hold a copy that was signed again.
+    hash: Option<Bytes>,
+    /// Its ID without its certificate. Release 0.2.0 sends none.
+    terms: Option<Bytes>,
+}
+
+impl Fingerprint {
+    fn of(
+        history: &History,
+        (log, number): (Log, u32),
+        (own, stale): (BankNumber, Option<&StaleRecords>),
+    ) -> Self {
+        let Some(record) = history.find(log, number) else { return Self::default() };
+        let (certificate, id) = log.identify(&history.network, &record).unzip();
+        let is_void = stale.zip(certificate).is_some_and(|(stale, it)| stale.is_void_under(it));
+        let is_unique = log.from != own || !is_void;
+        Self {
+            hash: is_unique.then(|| Bytes(blake3::hash(&record).as_bytes().to_vec())),
+            terms: id.map(|it| Bytes(it.0.to_vec())),
+        }
+    }
+
+    fn contradicts(self, other: Self) -> bool {
+        let pair = self.terms.zip(other.terms).or(self.hash.zip(other.hash));
+        pair.is_some_and(|(own, theirs)| own != theirs)
+    }
 }
 
 /// The member's state at a complete exchange.
@@ -119,10 +153,6 @@ impl From<Problem> for Failure {
     }
 }
 
-fn hash(history: &History, log: Log, number: u32) -> Option<Bytes> {
-    Some(Bytes(blake3::hash(&history.find(log, number)?).as_bytes().to_vec()))
-}
-
 /// Answers a member that holds the logs up to `theirs`. Changes nothing.
 pub async fn answer(
     app: &Service,
@@ -135,17 +165,23 @@ pub async fn answer(
     if has_refusals || own.iter().zip(&theirs).any(|(own, theirs)| own < theirs) {
         peer.wake.notify_one();
     }
+    let (bank, stale) = (app.number, stale_records(app).await?);
     let logs = with_history(app, move |history, journal| {
         let mut tails: [Tail; 4] = Default::default();
         for (at, tail) in tails.iter_mut().enumerate() {
             let (log, last, common) = (all[at], own[at], own[at].min(theirs[at]));
             let records = history.read(journal, log, common + 1..=last.min(common + PAGE))?;
             let records = records.into_iter().map(Bytes).collect();
-            *tail = Tail { last, hash: hash(history, log, common), records };
+            let common = Fingerprint::of(history, (log, common), (bank, stale.as_ref()));
+            *tail = Tail { last, common, records };
         }
         Ok(tails)
     });
-    let (logs, dues) = (logs.await?, dues(&positions(app, peer).await?));
+    let (mut logs, dues) = (logs.await?, dues(&positions(app, peer).await?));
+    for (log, tail) in all.into_iter().zip(&mut logs) {
+        let records = mem::take(&mut tail.records).into_iter().map(|it| it.0).collect();
+        tail.records = logs::export(app, log, records).await?.into_iter().map(Bytes).collect();
+    }
     let own_clearings = Vec::from_iter(logs[1].records.iter().map(|it| it.0.clone()));
     let remittances =
         remittances::sign(app, &own_clearings).await?.into_iter().map(Bytes).collect();
@@ -174,11 +210,13 @@ pub(super) async fn pull(app: &Service, peer: &Arc<Peer>) -> Result<Summary, Fai
         let Reply { logs: tails, mode, dues, remittances, refusals } =
             link::call(app, peer, Request::Exchange { numbers: own, has_refusals }).await?;
         let numbers = tails.each_ref().map(|it| it.last);
-        let hashes = tails.each_ref().map(|it| it.hash.clone());
+        let fingerprints = tails.each_ref().map(|it| it.common.clone());
+        let (bank, stale) = (app.number, stale_records(app).await?);
         let conflict = with_history(app, move |history, _| {
-            Ok(hashes.into_iter().enumerate().find_map(|(at, theirs)| {
-                let common = own[at].min(numbers[at]);
-                (theirs? != hash(history, all[at], common)?).then_some((all[at], common))
+            Ok(fingerprints.into_iter().enumerate().find_map(|(at, theirs)| {
+                let common = (all[at], own[at].min(numbers[at]));
+                let held = Fingerprint::of(history, common, (bank, stale.as_ref()));
+                held.contradicts(theirs).then_some(common)
             }))
         });
         if let Some((Log { kind, from, .. }, number)) = conflict.await? {
@@ -207,4 +245,25 @@ pub(super) async fn pull(app: &Service, peer: &Arc<Peer>) -> Result<Summary, Fai
         }
     }
     Err(Failure(LinkState::Connecting, "still fetching the member's backlog".to_owned()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn records_are_compared_by_terms_or_with_an_older_member_by_hash() {
+        let own = Fingerprint { hash: Some(Bytes(vec![0])), terms: Some(Bytes(vec![0])) };
+        for (fields, is_conflict) in [
+            (r#""hash":"AQ==","terms":"AA==""#, false),
+            (r#""hash":null,"terms":"AQ==""#, true),
+            (r#""hash":"AA==""#, false),
+            (r#""hash":"AQ==""#, true),
+            (r#""hash":null"#, false),
+        ] {
+            let sent = format!(r#"{{"last":1,"records":[],{fields}}}"#);
+            let tail: Tail = serde_json::from_str(&sent).unwrap();
+            assert_eq!(own.clone().contradicts(tail.common), is_conflict, "{fields}");
+        }
+    }
 }

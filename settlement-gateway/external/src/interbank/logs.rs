@@ -5,6 +5,7 @@ use super::windows::{Advice, Content, OWN, THEIRS, Windows};
 use super::{Peer, lock};
 use crate::interbank::Interbank;
 use borsh::BorshSerialize;
+use hundi_gateway_payments::offline::clearing::sign_again;
 use hundi_gateway_payments::offline::remittances::Received;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::posting::versioned;
@@ -16,9 +17,9 @@ use hundi_journal::event::Change;
 use hundi_journal::input::Input;
 use hundi_journal::past::EventHistory;
 use hundi_ledger::codec;
-use hundi_ledger::id::{BankNumber, NetworkId};
+use hundi_ledger::id::{BankNumber, Hash, NetworkId};
 use hundi_ledger::record::clearing::Clearing;
-use hundi_ledger::record::{Signed, VERSION};
+use hundi_ledger::record::{Signed, VERSION, id_of};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
@@ -46,6 +47,20 @@ impl Log {
             Self { kind: Kind::Advice, from: sender, to: receiver },
             Self { kind: Kind::Advice, from: receiver, to: sender },
         ]
+    }
+
+    /// Returns a record's certificate, and an ID that stays the same when it is signed again.
+    pub(super) fn identify(self, network: &NetworkId, record: &[u8]) -> Option<(u16, Hash)> {
+        match self.kind {
+            Kind::Clearing => {
+                let clearing = Signed::<Clearing>::decode(network, record).ok()?;
+                Some((clearing.certificate, id_of(network, &clearing.under(0))))
+            }
+            Kind::Advice => {
+                let advice = Signed::<Advice>::decode(network, record).ok()?;
+                Some((advice.certificate, id_of(network, &advice.under(0))))
+            }
+        }
     }
 
     fn advice_id(self, number: u32) -> [u8; 16] {
@@ -124,6 +139,19 @@ impl History {
             })?;
         }
         Ok(found)
+    }
+}
+
+/// Makes a log's records fit to send: this bank's own are signed again if their key is retired.
+pub(super) async fn export(
+    app: &Service,
+    log: Log,
+    records: Vec<Vec<u8>>,
+) -> Result<Vec<Vec<u8>>, Problem> {
+    match log.kind {
+        _ if log.from != app.number => Ok(records),
+        Kind::Clearing => sign_again(app, records, Clearing::under).await,
+        Kind::Advice => sign_again(app, records, Advice::under).await,
     }
 }
 

@@ -65,6 +65,13 @@ pub(super) struct Confirmation {
     pub(super) line: [u8; 16],
 }
 
+impl Advice {
+    /// Returns the same advice under another certificate.
+    pub(super) fn under(&self, certificate: u16) -> Self {
+        Self { certificate, ..self.clone() }
+    }
+}
+
 impl Record for Advice {
     const CONTEXT: &'static str = "hundi v1 settlement advice";
 

@@ -92,7 +92,7 @@ impl Work<'_> {
         let last = correspondent.map_or(0, |it| if ours { it.given.last } else { it.taken.last });
         let (given, expected) = (clearing.number, last.saturating_add(1));
         if given < expected {
-            return self.check_duplicate_clearing(&clearing, &record).map_err(HandleError::from);
+            return self.check_duplicate_clearing(&clearing).map_err(HandleError::from);
         }
         if given > expected {
             return Err(ClearingError::Gap { bank, expected, given }.into());
@@ -161,24 +161,25 @@ impl Work<'_> {
         Ok(clearing.into_inner())
     }
 
-    /// Checks that a resubmitted clearing matches the one recorded under its number.
-    fn check_duplicate_clearing(
-        &self,
-        clearing: &Clearing,
-        record: &[u8],
-    ) -> Result<(), ClearingError> {
-        let (bank, number) = (clearing.bank, clearing.number);
-        let indexed = self.bank.past.clearing(&self.bank.network.id(), [bank, clearing.to], number);
+    /// Checks that a resubmitted clearing matches the one recorded under its number. Only the
+    /// certificate may differ, because a bank signs again what a retired key has signed.
+    fn check_duplicate_clearing(&self, clearing: &Clearing) -> Result<(), ClearingError> {
+        let (network, bank, number) = (self.bank.network.id(), clearing.bank, clearing.number);
+        let is_same = |recorded: &[u8]| {
+            let recorded = Signed::<Clearing>::decode(&network, recorded);
+            recorded.is_ok_and(|it| it.under(clearing.certificate) == *clearing)
+        };
+        let indexed = self.bank.past.clearing(&network, [bank, clearing.to], number);
         let known = if let Some(recorded) = indexed {
-            recorded == record
+            is_same(&recorded)
         } else if bank == self.state().bank {
             // A paid clearing of an earlier release is not indexed, so there is nothing to compare.
             let correspondent = self.state().correspondents.get(&clearing.to);
             let unpaid = correspondent.and_then(|it| it.given.unpaid.get(&number));
-            unpaid.is_none_or(|unpaid| unpaid.record == record)
+            unpaid.is_none_or(|unpaid| is_same(&unpaid.record))
         } else {
             let first = clearing.payments.first().and_then(|it| self.cleared_in(bank, &it.entry));
-            first.as_deref() == Some(record)
+            first.as_deref().is_some_and(is_same)
         };
         if known { Ok(()) } else { Err(ClearingError::Other { bank, number }) }
     }

@@ -60,7 +60,12 @@ impl StaleRecords {
             Item::Checkpoint(it) => it.certificate,
             _ => return false,
         };
-        !self.valid.contains(&number)
+        self.is_void_under(number)
+    }
+
+    /// Whether a certificate is retired or evicted, so that nothing under it verifies.
+    pub fn is_void_under(&self, certificate: u16) -> bool {
+        !self.valid.contains(&certificate)
     }
 }
 

@@ -17,7 +17,7 @@ use hundi_gateway_service::command::{
 };
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::posting::toggles;
-use hundi_gateway_service::{Service, parse};
+use hundi_gateway_service::{Service, parse, signing};
 use hundi_gateway_types::base::bounds::SUBMIT_BYTES_MAX;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
@@ -27,13 +27,15 @@ use hundi_journal::bank::Bank;
 use hundi_journal::event::Change;
 use hundi_journal::input::Input;
 use hundi_journal::limits::CLEARINGS_AT_ONCE;
+use hundi_journal::rotation::StaleRecords;
 use hundi_ledger::id::{BankNumber, NetworkId};
 use hundi_ledger::limits::ITEM_BYTES_MAX;
-use hundi_ledger::record::Signed;
 use hundi_ledger::record::clearing::{CLEARING_TAG, Clearing};
 use hundi_ledger::record::item::Item;
+use hundi_ledger::record::{self, BankRecord, Signed};
 use hundi_transports::container::{self, Ending};
 use serde::Deserialize;
+use std::sync::Arc;
 use utoipa::IntoParams;
 
 pub fn commands() -> Vec<Command> {
@@ -157,7 +159,7 @@ async fn export(
     filter: ClearingFilter,
 ) -> Result<Vec<u8>, Problem> {
     let to = BankNumber(parse(&bank, "bank")?);
-    let clearings = load_issued(&app, to, filter).await?;
+    let clearings = sign_again(&app, load_issued(&app, to, filter).await?, Clearing::under).await?;
     let certificates = app.bank.ask(|bank| bank.certificates().to_vec()).await?;
     let mut advice = remittances::sign(&app, &clearings).await?;
     if advice.len() > ADVICE_RECORDS_MAX {
@@ -171,6 +173,41 @@ async fn export(
     let refusals = tagged(REFUSAL_TAG, refusals::encode(&app, to).await?);
     let items = Vec::from_iter(items.chain(tagged(ADVICE_TAG, advice)).chain(refusals));
     container::encode(items.iter().map(Vec::as_slice)).map_err(Problem::conflict)
+}
+
+/// Returns the test for this bank's records that must be signed again. A halted bank signs none.
+pub async fn stale_records(app: &Service) -> Result<Option<StaleRecords>, Problem> {
+    let keys = Arc::clone(&app.keys);
+    Ok(app
+        .bank
+        .ask(move |bank| bank.stale_records(&keys).filter(|_| bank.fault().is_none()))
+        .await?)
+}
+
+/// Prepares this bank's journalled records for another bank. Those whose certificate is retired or
+/// evicted are signed again `under` the current one. The journal keeps the originals.
+pub async fn sign_again<T: BankRecord + 'static>(
+    app: &Service,
+    records: Vec<Vec<u8>>,
+    under: fn(&T, u16) -> T,
+) -> Result<Vec<Vec<u8>>, Problem> {
+    if records.is_empty() {
+        return Ok(records);
+    }
+    let Some(stale) = stale_records(app).await? else { return Ok(records) };
+    let network = app.network;
+    signing::with_keys(app, move |keys| {
+        let sign = |bytes: Vec<u8>| match Signed::<T>::decode(&network, &bytes) {
+            Ok(old) if stale.is_void_under(old.certificate()) => {
+                let draft = under(&old, keys.settle_certificate);
+                let signed = record::sign(&network, draft, &*keys.settle);
+                signed.map(|it| it.encode()).map_err(Problem::internal)
+            }
+            _ => Ok(bytes),
+        };
+        records.into_iter().map(sign).collect()
+    })
+    .await
 }
 
 /// `clearing take` sends all of a file's advice with each request, which must hold some clearings too.

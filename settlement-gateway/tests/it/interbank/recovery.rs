@@ -162,6 +162,31 @@ fn reused_clearing_number_stops_only_the_pair() {
 }
 
 #[test]
+fn uncollected_clearing_and_cut_arrive_once_after_key_retirement() {
+    keep_in_directory();
+    with_banks(MEMBER, |one, two| {
+        one.pay_offline(two, 100);
+        sync(one, two);
+        one.wire.lock().unwrap().loses_requests = vec!["exchange"];
+        one.pay_offline(two, 20);
+        one.staff.ok("/v1/clearings/2", &json!({}));
+        [&*one, &*two].iter().for_each(|it| advance(&it.staff, DAY));
+        one.exchange();
+        assert_eq!((one.position("uncleared_minor"), two.gain()), (0, 100));
+        one.stop();
+        one.command(&["key", "retire", "2"]);
+        one.start();
+        one.wire.lock().unwrap().loses_requests.clear();
+        sync(one, two);
+        assert_eq!(two.gain(), 120);
+        assert_eq!(two.open_settlements()[0]["amount_minor"], 120);
+        one.pay_offline(two, 3);
+        sync(one, two);
+        assert_eq!(two.gain(), 123);
+    });
+}
+
+#[test]
 fn wrong_clock_pauses_exchange_and_opens_no_window() {
     with_banks(MEMBER, |one, two| {
         one.pay_offline(two, 100);
