@@ -17,7 +17,7 @@ import { money, number, say } from "/desk/words.js";
  * @typedef {Record<string, number>} Numbers
  * @typedef {{ volumes: Numbers, recovered?: Numbers, losses: Numbers, exposure: Numbers }} Amounts
  * @typedef {{ month: string, time_zone: string, status: string, is_incomplete: boolean, currencies: Record<string, Amounts>, rejected: number,
- *   over_maximum: number, complaints: Numbers }} Report
+ *   recovered_rejected?: number, over_maximum: number, complaints: Numbers }} Report
  * @typedef {{ id: string, count?: string, sum?: string }} Row
  */
 
@@ -54,7 +54,8 @@ const draw = (report) => html`<p class="soft">${say("monthly-period", { month: m
   ${report.is_incomplete && html`<p class="note doubt">${say("monthly-incomplete")}</p>`}
   <div class="pair">${Object.entries(report.currencies).map(([currency, amounts]) => html`<${Currency} key=${currency} currency=${currency} amounts=${amounts} />`)}
     <${Section} title=${say("monthly-complaints")} rows=${COMPLAINTS.map((id) => ({ id, count: number(report.complaints[id]) }))} />
-    <${Section} title=${say("monthly-rejections")} rows=${[{ id: "rejected", count: number(report.rejected) }]} />
+    <${Section} title=${say("monthly-rejections")} rows=${[{ id: "rejected", count: number(report.rejected) },
+      ...(report.recovered_rejected ? [{ id: "recovered_rejected", count: number(report.recovered_rejected) }] : [])]} />
     <${Section} title=${say("monthly-breaches")} rows=${[{ id: "over_maximum", count: number(report.over_maximum) }]} /></div>`;
 
 /** @param {{ place: Place }} props */

@@ -22,6 +22,10 @@ pub struct MonthlyReport {
     pub currencies: BTreeMap<String, MonthAmounts>,
     /// The number of offline payments and refunds that were rejected, in all currencies.
     pub rejected: u64,
+    /// Rejections that were recovered in the month, but are not in `rejected`, because an earlier
+    /// month or a closed day may have counted them. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recovered_rejected: Option<u64>,
     /// The number of offline payments above `offline_payment_max`, in all currencies.
     pub over_maximum: u64,
     /// The complaints, in all currencies.
@@ -174,8 +178,10 @@ impl MonthlyReport {
     /// Lists each currency's amounts, and then the counts for all currencies.
     pub fn lines(&self) -> Vec<ReportLine<'_>> {
         let complaints = &self.complaints;
-        let counts = [
-            ("Rejections", "Offline payments and refunds", self.rejected),
+        let rejected = ("Rejections", "Offline payments and refunds", self.rejected);
+        let recovered =
+            self.recovered_rejected.map(|it| ("Rejections", "Recovered after data loss", it));
+        let others = [
             ("Limit breaches", "Offline payments above the maximum", self.over_maximum),
             ("Complaints", "Open at the start", complaints.open_at_start),
             ("Complaints", "Received", complaints.received),
@@ -184,6 +190,7 @@ impl MonthlyReport {
             ("Complaints", "Open at the end", complaints.open_at_end),
             ("Complaints", "Overdue at the end", complaints.overdue_at_end),
         ];
+        let counts = [rejected].into_iter().chain(recovered).chain(others);
         let counts = counts.map(|(section, item, count)| ReportLine {
             section,
             currency: None,

@@ -84,6 +84,9 @@ async fn load(app: &Arc<Service>, month: &str) -> Result<MonthlyReport, Problem>
             losses.total_minor = losses.total_minor.saturating_sub(gained);
         }
     }
+    let mut recovered_rejected =
+        days.iter().filter_map(|day| day.recovered_rejected).reduce(u64::saturating_add);
+    let uncounted = recovered_rejected.take_if(|_| counts_recovered).unwrap_or(0);
     let over_maximum = app.with_db(|db| risk::OVER_MAXIMUM.all(db)).await?;
     // In this order, a complaint that is being answered or erased is not missed. Its last copy wins.
     let all = app.with_db(|db| {
@@ -102,7 +105,8 @@ async fn load(app: &Arc<Service>, month: &str) -> Result<MonthlyReport, Problem>
         },
         is_incomplete,
         currencies,
-        rejected: days.iter().map(|day| day.rejected).sum(),
+        rejected: days.iter().map(|day| day.rejected).sum::<u64>() + uncounted,
+        recovered_rejected,
         over_maximum: over_maximum.iter().map(|at| u64::from(span.contains(at))).sum(),
         complaints: count_complaints(all.values(), &span, &zone, today),
     })

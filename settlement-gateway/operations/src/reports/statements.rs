@@ -203,7 +203,7 @@ fn render(
         memo: names.memo(movement),
         slip: names.slip(movement),
         by_bank: matches!(movement.key, Key::Operation(reference) if names.by_bank.contains(&reference)),
-        recovered: recovered.lost_since(movement).is_some(),
+        recovered: recovered.lost_since(movement).is_some() && !is_rebuilds_own(movement),
         refund_of: names.returned(movement).unwrap_or_default(),
         payment_id: movement.about.map(|it| it.to_string()).unwrap_or_default(),
         change_minor: saturating_i64(movement.change),
@@ -412,7 +412,33 @@ impl StatementContext {
         if movement.is_set_aside || is_payout {
             return debt_memo(movement, self.language).to_owned();
         }
+        if is_rebuilds_own(movement) {
+            return rebuild_memo(movement, self.language).to_owned();
+        }
         reference(movement).and_then(|it| self.memos.get(&it)).cloned().unwrap_or_default()
+    }
+}
+
+/// Whether a rebuild made up this line, which therefore repeats no lost one.
+fn is_rebuilds_own(movement: &Movement) -> bool {
+    matches!(movement.key, Key::Operation(reference) if is_advance(&reference))
+}
+
+/// Explains a line that a rebuild made up, mostly because it replays debits before their credits.
+fn rebuild_memo(movement: &Movement, language: Language) -> &'static str {
+    let [english, hindi] = match (movement.other, movement.change < 0) {
+        (Some(Account::Nostro), false) => [
+            "Temporary credit while the bank restored its records",
+            "बैंक के रिकॉर्ड बहाल करते समय अस्थायी जमा",
+        ],
+        (Some(Account::Nostro), true) => {
+            ["Temporary credit taken back", "अस्थायी जमा वापस लिया गया"]
+        }
+        _ => ["Moved when the bank restored its records", "बैंक के रिकॉर्ड बहाल करते समय भेजा गया"],
+    };
+    match language {
+        Language::En => english,
+        Language::Hi => hindi,
     }
 }
 

@@ -45,6 +45,7 @@ pub(crate) struct DayTotals {
     currencies: BTreeMap<Currency, Figures>,
     /// Totals of older transactions that were posted again after a data loss.
     recovered: BTreeMap<Currency, Figures>,
+    recovered_rejected: Option<u64>,
     hours: BTreeMap<u8, BTreeMap<Currency, HourFigures>>,
     /// Number of the day's last journal event.
     pub(crate) last_event: u64,
@@ -163,11 +164,14 @@ impl Totals {
             }
             Change::Decided { entry, outcome, .. }
                 if !self.non_payments.remove(entry)
-                    && !is_recovered
                     && share.count > 0
                     && is_rejection(*outcome) =>
             {
-                *day.rejected.entry(format::outcome(*outcome)).or_default() += 1;
+                let count = match is_recovered {
+                    true => day.recovered_rejected.get_or_insert_default(),
+                    false => day.rejected.entry(format::outcome(*outcome)).or_default(),
+                };
+                *count += 1;
             }
             _ => {}
         }
@@ -483,6 +487,7 @@ impl DayTotals {
             incomplete: false,
             currencies: by_code(&self.currencies),
             recovered: by_code(&self.recovered),
+            recovered_rejected: self.recovered_rejected,
             hours: self.hours.iter().map(hour).collect(),
         }
     }

@@ -2,7 +2,7 @@
 //! receipts, refunds and online transactions.
 //!
 //! Money reserved for an offline limit or released from it still belongs to the customer, so those
-//! postings are omitted, and so are the loans of an advance.
+//! postings are omitted, and so are the loans of an advance and a rebuild's temporary credits.
 
 use super::payment_codes;
 use crate::accounts::debts::is_advance_loan;
@@ -21,6 +21,7 @@ use hundi_journal::bank::Bank;
 use hundi_journal::input::Operation;
 use hundi_journal::past::EventHistory;
 use hundi_journal::payout::is_payout;
+use hundi_journal::rebuild::is_advance;
 use hundi_journal::refunds::Refunds;
 use hundi_journal::state::EntryContent;
 use hundi_journal::statement::Statement;
@@ -104,7 +105,9 @@ impl MovementSnapshot {
         let moved = own.filter_map(|moved| {
             let (what, id) = match moved.key {
                 Key::Grant(..) | Key::Release(..) => return None,
-                Key::Operation(id) if is_advance_loan(&past, &network, id) => return None,
+                Key::Operation(id) if is_advance(&id) || is_advance_loan(&past, &network, id) => {
+                    return None;
+                }
                 // The bank has paid or recovered for an offline payment. No cash has moved.
                 Key::Operation(reference) if is_payout(&reference) => {
                     (if moved.change > 0 { "refund" } else { "payment" }, None)

@@ -1,8 +1,10 @@
-//! The monthly report counts the transactions that a rebuild has recovered.
+//! The monthly report and statements after a rebuild.
 
-use super::Site;
-use crate::gateway::{open, set_midday_zone};
+use super::{Site, text};
+use crate::command_line;
+use crate::gateway::{device, open, set_midday_zone};
 use crate::monthly_report::this_month;
+use hundi_node::container;
 use serde_json::json;
 
 #[test]
@@ -28,4 +30,57 @@ fn monthly_volumes_include_recovered_transactions() {
     assert_eq!(report["currencies"]["INR"]["volumes"], volumes);
     assert!(report["currencies"]["INR"]["recovered"].is_null());
     assert_eq!(report["is_incomplete"], true);
+}
+
+/// The rebuild replays the grant before the transfer that funded it.
+#[test]
+fn rebuild_keeps_rejections_and_explains_its_temporary_credit() {
+    let mut site = Site::new();
+    site.stop();
+    set_midday_zone(&site.dir());
+    site.start();
+    let bank = site.bank();
+    let [(mut payer, from), (payee, to)] =
+        [1, 2].map(|seed| open(&bank, "Lakshmi", seed, 500, 100));
+    site.back_up();
+    let transfer = json!({ "kind": "transfer", "account": from, "to": to, "amount_minor": 300 });
+    bank.ok("/v1/operations", &transfer);
+    let phone = device(&bank, 3);
+    let grant = json!({
+        "account": to,
+        "author": phone.author.to_string(),
+        "sealing_key": phone.sealing.public().to_string(),
+        "limit_minor": 600,
+    });
+    bank.ok("/v1/grants", &grant);
+    let overspent = payer.pay(&payee, 101).item;
+    bank.submit(std::slice::from_ref(&overspent));
+    assert_eq!(this_month(&bank)["rejected"], 1);
+    let [records, entries, operations] =
+        ["records", "entries", "operations"].map(|it| site.path(it));
+    command_line::json(&site.dir(), &["records", &records]);
+    std::fs::write(&entries, container::encode([&overspent[..]]).unwrap()).unwrap();
+
+    site.stop();
+    site.restore_backup();
+    command_line::json(&site.dir(), &["rebuild", &records, &entries, "--operations", &operations]);
+    site.start();
+    let report = this_month(&site.bank());
+    assert_eq!(report["rejected"], 1);
+    assert!(report["recovered_rejected"].is_null());
+    let path = format!("/v1/accounts/{to}/statements/{}.json", text(&report["month"]));
+    let statement = site.bank().read(&path);
+    let lines = statement["accounts"][0]["lines"].as_array().unwrap().iter();
+    let corrections = lines.filter(|it| it["kind"] == "correction");
+    assert_eq!(
+        Vec::from_iter(corrections.map(|it| json!([
+            it["change_minor"],
+            it["memo"],
+            it["recovered"]
+        ]))),
+        [
+            json!([200, "Temporary credit while the bank restored its records", null]),
+            json!([-200, "Temporary credit taken back", null]),
+        ]
+    );
 }

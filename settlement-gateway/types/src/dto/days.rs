@@ -88,6 +88,9 @@ pub struct Day {
     /// currency. The other totals exclude them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub recovered: BTreeMap<String, Figures>,
+    /// The number of earlier rejections that were re-entered with them. `rejected` excludes them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recovered_rejected: Option<u64>,
     /// Totals for each hour that had payments. Only present when a single day is requested.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub hours: Vec<Hour>,
