@@ -24,7 +24,7 @@ pub(crate) enum KeyCommand {
     List,
     /// Rotate one of the bank's online keys.
     ///
-    /// The gateway uses the new key after a restart.
+    /// Restart every gateway within the overlap, which starts now, and back up the keys again.
     Rotate {
         /// Role of the key to rotate.
         #[arg(value_enum)]
@@ -119,7 +119,7 @@ fn apply(dir: &Path, command: KeyCommand) -> Result<Report, Failure> {
                 RoleName::Sealing => {
                     let key = keys::rotate_sealing(&home, &settings.access).map_err(failure)?;
                     let shown =
-                        format!("{key}\nThe gateway will use this key at its next start.\n");
+                        format!("{key}\nRestart every gateway to use this key.\n{COPY_KEYS}");
                     return Ok(Report::new(shown, json!({ "sealing_key": key.to_string() })));
                 }
             };
@@ -180,12 +180,8 @@ fn retire(home: &Home, number: u16, sources: SettingsArgs) -> Result<Report, Fai
         return Ok(request_report(&request, &path));
     }
     let after = certificates::load_installed(home).map_err(failure)?;
-    let shown = "Restart every gateway now: devices accept the key until then.\n\
-                 Back up the keys and `certificates` again: older copies cannot run this bank.\n";
-    Ok(report(
-        shown.to_owned(),
-        after.iter().filter(|it| it.is_retired() || !before.contains(it)).map(|it| &***it),
-    ))
+    let changed = after.into_iter().filter(|it| it.is_retired() || !before.contains(it));
+    Ok(install_report(&Vec::from_iter(changed)))
 }
 
 /// Refuses to replace a request to the offline root that retires a key, which would stay valid.
@@ -231,10 +227,10 @@ fn check_no_vouchers_voided(home: &Home, settings: &Settings, role: Role) -> Res
 pub(super) fn request_report(request: &Request, path: &Path) -> Report {
     let steps = format!(
         "The root key must sign {}. Copy this file to the root key's machine and run:\n  \
-         hundi-gateway key certify request certificates\n\
+         hundi-gateway key certify request signed\n\
          After `setup`, add `--dir FOLDER/root`, where FOLDER was its --offline-keys.\n\
-         Copy `certificates` back to this machine and run:\n  \
-         hundi-gateway key install certificates\n\
+         Copy `signed` back to this machine and run:\n  \
+         hundi-gateway key install signed\n\
          Both sides show these keys: compare them.\n",
         path.display()
     );
@@ -243,8 +239,23 @@ pub(super) fn request_report(request: &Request, path: &Path) -> Report {
     report
 }
 
+/// The advice after any change of keys.
+const COPY_KEYS: &str = "Before that, copy `certificates` and `hsm.json` (a trial bank: `keys/bank`) to any other gateway.\n\
+                         Back up the keys and these files again: older copies cannot run this bank.\n";
+
 fn install_report(certified: &[Certified]) -> Report {
-    let shown = "The gateway will use these certificates at its next start.\n".to_owned();
+    let shown = if certified.iter().any(|it| it.is_retired()) {
+        format!(
+            "Restart every gateway now: devices accept the retired key until then.\n{COPY_KEYS}"
+        )
+    } else if certified.iter().any(|it| !it.honours.is_empty()) {
+        format!(
+            "Restart every gateway within the overlap: seven days from `key rotate`, unless you \
+             passed --overlap. After that, you must rotate again.\n{COPY_KEYS}"
+        )
+    } else {
+        "The gateway will use these certificates at its next start.\n".to_owned()
+    };
     report(shown, certified.iter().map(|certified| &***certified))
 }
 

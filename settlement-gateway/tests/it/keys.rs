@@ -305,6 +305,32 @@ fn pending_retirement_is_not_replaced_by_another_request() {
 }
 
 #[test]
+fn key_commands_name_the_next_steps() {
+    let parent = tempfile::tempdir().unwrap();
+    let (dir, root) = (parent.path().join("bank"), parent.path().join("root"));
+    init(&dir);
+    hundi_kit::files::copy_dir(&dir, &root).unwrap();
+    std::fs::remove_file(dir.join("keys/root")).unwrap();
+    // The printed commands run as they stand, in the data directory.
+    let run = |home: &Path, line: &str| {
+        let args = Vec::from_iter(line.split(' '));
+        let output = command(home, &args).current_dir(&dir).output().unwrap();
+        assert!(output.status.success(), "{line}: {output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    };
+    for (change, when) in [("key rotate settle", "within the overlap"), ("key retire 2", "now")] {
+        let asked = run(&dir, change);
+        let mut steps = asked.lines().filter_map(|it| it.strip_prefix("  hundi-gateway "));
+        run(&root, steps.next().unwrap());
+        let shown = run(&dir, steps.next().unwrap());
+        assert!(shown.contains(&format!("Restart every gateway {when}")), "{shown}");
+        assert!(shown.contains("Back up the keys"), "{shown}");
+        assert_eq!(json(&dir, &["key", "list"])["certificates"].as_array().unwrap().len(), 3);
+    }
+    assert!(run(&dir, "key rotate sealing").contains("Back up the keys"));
+}
+
+#[test]
 fn retirement_during_a_halt_takes_effect_when_the_bank_resumes() {
     let parent = tempfile::tempdir().unwrap();
     let (dir, copy) = (parent.path().join("bank"), parent.path().join("copy"));
