@@ -24,7 +24,7 @@ use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 use std::{fs, thread};
 use tempfile::TempDir;
@@ -463,6 +463,40 @@ fn kills_while_sending_double_no_message() {
     let amounts = site.amounts_so_far(&bank, &hers);
     assert_eq!(BTreeSet::from_iter(&amounts).len(), amounts.len(), "{amounts:?}");
     assert!(amounts.len() >= 19 * KILLS, "{amounts:?}");
+}
+
+#[test]
+fn alert_of_a_killed_gateway_is_unconfirmed() {
+    let site = Site::new();
+    site.create(&[]);
+    let (process, bank) = site.start("each");
+    let (_, hers) = member(&bank, "Asha", 1);
+    assert_eq!(site.amounts_so_far(&bank, &hers), [""; 0]);
+    // The provider holds the next request until the gateway is dead.
+    let [is_sending, is_killed] = [(); 2].map(|()| Arc::new(AtomicBool::new(false)));
+    let (sending, killed) = (Arc::clone(&is_sending), Arc::clone(&is_killed));
+    site.sms.set_script(move |_| {
+        sending.store(true, Ordering::SeqCst);
+        wait_for("the kill", || killed.load(Ordering::SeqCst).then_some(Behaviour::LoseRequest))
+    });
+    withdraw(&bank, &hers, 100);
+    wait_for("the attempt", || is_sending.load(Ordering::SeqCst).then_some(()));
+    drop(process);
+    is_killed.store(true, Ordering::SeqCst);
+    site.answer(&[]);
+
+    let (dir, variables) = (site.path("bank"), [("HUNDI_GATEWAY_TEXT_ALERTS", "each")]);
+    let _process = command_line::spawn_with(&dir, &["--test-clock", "60"], &variables);
+    let bank = connect(&dir);
+    withdraw(&bank, &hers, 200);
+    let [next] = &site.read_until("2.00 INR debited")[..] else { panic!() };
+    assert!(next.ends_with("earlier debits of 1.00 INR."), "{next}");
+    advance(&bank, 60);
+    withdraw(&bank, &hers, 300);
+    let [last] = &site.read_until("3.00 INR debited")[..] else { panic!() };
+    assert!(last.ends_with("Tell the bank."), "{last}");
+    let metrics = String::from_utf8(bank.download("/metrics")).unwrap();
+    assert!(metrics.contains("hundi_gateway_text_alerts_unconfirmed_total 1\n"), "{metrics}");
 }
 
 #[test]

@@ -4,7 +4,7 @@
 //! Every gateway follows the journal, queues its debits and sends what is due. The provider cannot
 //! recognise a repeated message, so a debit is claimed before it is sent, and an attempt with an
 //! unknown outcome is never repeated: staff are told, and the account's next message states its total.
-//! A kill can lose one message, but doubles none.
+//! That includes an attempt whose gateway was killed.
 
 mod debits;
 mod wording;
@@ -44,6 +44,9 @@ const RETRY_DELAYS: [u64; 5] = [60, 600, 3_600, 21_600, 86_400];
 /// Seconds without attempts after each failure in a row. The last one repeats. They grow because an
 /// attempt that gets no answer loses its message.
 const OUTAGE_PAUSES: [u64; 5] = [60, 120, 240, 480, 900];
+/// Seconds after which an attempt without an outcome is taken for a killed gateway's. Until then
+/// another gateway may be making it: a request to the provider can take 20 seconds.
+const SENDING_SECONDS_MAX: u64 = 60;
 
 const NO_PROVIDER: &str = "`text_alerts` is on, but the rails file has no [sms] section";
 
@@ -53,8 +56,17 @@ struct Alerter {
     schedule: Schedule,
     /// When the last attempt began, if it failed, and the index of its pause.
     outage: Option<(u64, usize)>,
-    /// Claimed alerts that were not sent, until the database has taken them back.
-    unsent: Vec<Alert>,
+    /// The last attempt's outcome, until the database has stored it.
+    unsaved: Option<Outcome>,
+}
+
+/// What an attempt leaves to be stored.
+#[derive(Clone, Default)]
+struct Outcome {
+    /// The IDs of the debits that it claimed.
+    claimed: Vec<[u8; 16]>,
+    /// Those debits that a later message must carry.
+    again: Vec<Alert>,
 }
 
 pub fn job() -> Job {
@@ -127,7 +139,9 @@ impl Alerter {
         provider: &Arc<SmsClient>,
         now: u64,
     ) -> Result<Next, Problem> {
-        self.requeue(app).await?;
+        self.save(app).await?;
+        self.unsaved = abandoned(app, now).await?;
+        self.save(app).await?;
         if self.outage.is_some_and(|(at, pause)| now.abs_diff(at) < OUTAGE_PAUSES[pause]) {
             return Ok(Next::Wait);
         }
@@ -136,11 +150,11 @@ impl Alerter {
         due.dedup_by(|one, other| one.message == other.message);
         for alert in due {
             let begun = app.clock.now();
-            let Some((delivery, unsent)) = send(app, provider, alert).await? else { continue };
+            let Some((delivery, outcome)) = send(app, provider, alert).await? else { continue };
             let pause = self.outage.map_or(0, |(_, last)| (last + 1).min(OUTAGE_PAUSES.len() - 1));
             let is_outage = matches!(delivery, Delivery::NotSent | Delivery::Unknown);
-            (self.outage, self.unsent) = (is_outage.then_some((begun, pause)), unsent);
-            self.requeue(app).await?;
+            (self.outage, self.unsaved) = (is_outage.then_some((begun, pause)), Some(outcome));
+            self.save(app).await?;
             if is_outage {
                 return Ok(Next::Wait);
             }
@@ -148,14 +162,34 @@ impl Alerter {
         Ok(next)
     }
 
-    async fn requeue(&mut self, app: &Service) -> Result<(), Problem> {
-        if !self.unsent.is_empty() {
-            let unsent = self.unsent.clone();
-            app.with_db(move |db| queue::enqueue(db, &unsent)).await?;
-            self.unsent.clear();
+    async fn save(&mut self, app: &Service) -> Result<(), Problem> {
+        if let Some(Outcome { claimed, again }) = self.unsaved.clone() {
+            let saved = app.with_db(move |db| {
+                queue::enqueue(db, &again)?;
+                queue::finish(db, &claimed)
+            });
+            saved.await?;
+            self.unsaved = None;
         }
         Ok(())
     }
+}
+
+/// Reports the attempts that a gateway began and never ended, and returns their outcome: unconfirmed.
+async fn abandoned(app: &Service, now: u64) -> Result<Option<Outcome>, Problem> {
+    let mut found = app.with_db(queue::sending).await?;
+    found.retain(|it| now.abs_diff(it.since) >= SENDING_SECONDS_MAX);
+    let mut outcome = Outcome::default();
+    for Alert { message, debit } in found.into_iter().map(|it| it.alert) {
+        let unconfirmed = Message::unconfirmed(debit.account);
+        // The debits whose total the message only stated have been reported before.
+        if message != unconfirmed {
+            report_unconfirmed(app, std::slice::from_ref(&debit), "the gateway stopped");
+        }
+        outcome.claimed.push(debit.id);
+        outcome.again.extend(renew(&unconfirmed, vec![debit]));
+    }
+    Ok(Some(outcome).filter(|it| !it.claimed.is_empty()))
 }
 
 /// Assigns debits to messages.
@@ -195,26 +229,26 @@ impl Schedule {
     }
 }
 
-/// Sends the message that `first` is part of, unless its debits are claimed already. Returns the
-/// outcome, and the alerts for its next attempt.
+/// Sends the message that `first` is part of, unless its debits are claimed already.
 async fn send(
     app: &Service,
     provider: &Arc<SmsClient>,
     first: Alert,
-) -> Result<Option<(Delivery, Vec<Alert>)>, Problem> {
+) -> Result<Option<(Delivery, Outcome)>, Problem> {
     let Alert { message, debit } = first;
     let account = CustomerId(debit.account);
     // Whatever can fail comes before the claim.
     let name = if message.day.is_none() { other_name(app, &debit).await? } else { None };
-    let queued = message.clone();
+    let (queued, now) = (message.clone(), app.clock.now());
     let claimed = app.with_db(move |db| {
         let (phone, language) = (phone_number(db, &account)?, language(db, &account)?);
         let mut earlier = queue::of_message(db, &Message::unconfirmed(account.0))?;
-        let debits = queue::claim(db, &queue::of_message(db, &queued)?)?;
+        let since = phone.is_some().then_some(now);
+        let debits = queue::claim(db, &queue::of_message(db, &queued)?, since)?;
         if debits.is_empty() {
             earlier.clear();
         }
-        Ok((phone, language, debits, queue::claim(db, &earlier)?))
+        Ok((phone, language, debits, queue::claim(db, &earlier, since)?))
     });
     let (Some(phone), language, debits, mut earlier) = claimed.await? else { return Ok(None) };
     let context = wording::Context {
@@ -230,8 +264,9 @@ async fn send(
     let Some(text) = text else { return Ok(None) };
     let (text, template) = context.with_unconfirmed(text, &earlier);
     let delivery = sms::send(app, Arc::clone(provider), (phone, text, template), None).await;
+    let claimed = Vec::from_iter(debits.iter().chain(&earlier).map(|it| it.id));
     let retry = match delivery {
-        Delivery::Accepted => return Ok(Some((delivery, Vec::new()))),
+        Delivery::Accepted => return Ok(Some((delivery, Outcome { claimed, again: Vec::new() }))),
         Delivery::Unknown => None,
         Delivery::NotSent => Some(message),
         Delivery::Refused => RETRY_DELAYS.get(message.refusals).map(|delay| Message {
@@ -250,7 +285,7 @@ async fn send(
         None => report_unconfirmed(app, &debits, "the provider refused it"),
     }
     again.extend(renew(&Message::unconfirmed(account.0), earlier));
-    Ok(Some((delivery, again)))
+    Ok(Some((delivery, Outcome { claimed, again })))
 }
 
 /// Puts claimed debits into `message` under new IDs, because each attempt needs a claim of its own.

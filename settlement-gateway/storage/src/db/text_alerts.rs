@@ -1,7 +1,7 @@
 //! The queue of text alerts, and the claims that let each debit be texted at most once.
 //!
 //! Any gateway may queue a debit any number of times. Only inserting its [claim] permits a message,
-//! and no claim is ever given up.
+//! and no claim is ever given up. A claimed debit is [`Sending`] until the attempt's outcome is stored.
 
 use super::collections::Collection;
 use super::rows::SqlStatement;
@@ -16,6 +16,8 @@ const CURSOR_ID: &[u8] = &[0];
 const QUEUE: Collection<Alert> = Collection::of_work("text alert");
 /// Keyed by [`Debit::id`]. Kept until erasure, because a sale's last part can arrive years late.
 const CLAIMS: Collection<bool> = Collection::of("text alert claim");
+/// Keyed by [`Debit::id`].
+const SENDING: Collection<Sending> = Collection::of_work("text alert sending");
 
 /// Sorts after every key with the same prefix.
 const END: [u8; 49] = [u8::MAX; 49];
@@ -61,6 +63,14 @@ pub enum OtherParty {
 pub struct Alert {
     pub message: Message,
     pub debit: Debit,
+}
+
+/// A claimed alert whose outcome is not stored yet.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Sending {
+    /// When it was claimed, in Unix seconds.
+    pub since: u64,
+    pub alert: Alert,
 }
 
 /// The text message that an alert is part of.
@@ -115,7 +125,8 @@ pub fn set_cursor(db: &dyn Database, event: u64) -> Result<(), StoreError> {
 /// Deletes the cursor and the queue, so that a later start texts nothing old.
 pub fn stop(db: &dyn Database) -> Result<(), StoreError> {
     if cursor(db)?.is_some() {
-        db.change(&[QUEUE.forgetting_before(&END), CURSOR.forgetting(CURSOR_ID)])?;
+        let (queue, sending) = (QUEUE.forgetting_before(&END), SENDING.forgetting_before(&END));
+        db.change(&[queue, sending, CURSOR.forgetting(CURSOR_ID)])?;
     }
     Ok(())
 }
@@ -141,23 +152,53 @@ pub fn of_message(db: &dyn Database, message: &Message) -> Result<Vec<Alert>, St
     Ok(alerts)
 }
 
-/// Takes alerts off the queue, and returns the debits that nobody had claimed before.
-pub fn claim(db: &dyn Database, alerts: &[Alert]) -> Result<Vec<Debit>, StoreError> {
+/// Takes alerts off the queue, and returns the debits that nobody had claimed before. With
+/// `sending_since`, those are [`Sending`] until [`finish`].
+pub fn claim(
+    db: &dyn Database,
+    alerts: &[Alert],
+    sending_since: Option<u64>,
+) -> Result<Vec<Debit>, StoreError> {
     let mut claimed = Vec::new();
     for part in alerts.chunks(BATCH_SIZE) {
         let claims =
             part.iter().map(|it| CLAIMS.adding(&it.debit.id, Some(it.debit.account), &true));
         let mut all = claims.collect::<Result<Vec<_>, _>>()?;
+        if let Some(since) = sending_since {
+            for alert in part {
+                let sending = Sending { since, alert: alert.clone() };
+                all.push(SENDING.adding(&alert.debit.id, Some(alert.debit.account), &sending)?);
+            }
+        }
         all.extend(part.iter().map(|it| QUEUE.forgetting(&it.key())));
-        let inserted = part.iter().zip(db.change(&all)?).filter(|(_, rows)| *rows == 1);
-        claimed.extend(inserted.map(|(it, _)| it.debit.clone()));
+        let (rows, mut needless) = (db.change(&all)?, Vec::new());
+        for (at, alert) in part.iter().enumerate() {
+            if rows[at] == 1 {
+                claimed.push(alert.debit.clone());
+            } else if sending_since.is_some() && rows[part.len() + at] == 1 {
+                // Its attempt ended earlier. One that is still under way keeps its own row.
+                needless.push(alert.debit.id);
+            }
+        }
+        finish(db, &needless)?;
     }
     Ok(claimed)
+}
+
+pub fn sending(db: &dyn Database) -> Result<Vec<Sending>, StoreError> {
+    SENDING.all(db)
+}
+
+/// Records that these debits are no longer [`Sending`].
+pub fn finish(db: &dyn Database, ids: &[[u8; 16]]) -> Result<(), StoreError> {
+    ids.chunks(BATCH_SIZE).try_for_each(|part| {
+        db.change(&Vec::from_iter(part.iter().map(|it| SENDING.forgetting(it)))).map(drop)
+    })
 }
 
 /// Claims, for no message, the debits before journal event `event` that were due at `at`.
 pub fn drop_due_before(db: &dyn Database, event: u64, at: u64) -> Result<Vec<Debit>, StoreError> {
     let mut alerts = due(db, at, ALL_ROWS)?;
     alerts.retain(|it| it.debit.event < event);
-    claim(db, &alerts)
+    claim(db, &alerts, None)
 }
