@@ -21,7 +21,7 @@ use hundi_ledger::money::Currency;
 use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::home::{Home, replace_private};
-use hundi_node::money::{parse_amount, parse_currency, show};
+use hundi_node::money::{parse_amount, parse_currency, show, show_number};
 use hundi_node::pasted::quoted;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -171,7 +171,7 @@ pub(crate) enum AccountCommand {
         #[command(flatten)]
         why: AuditReason,
     },
-    /// List all accounts.
+    /// List all accounts, with their balances and the money reserved for their devices.
     List,
     /// Find customers, in any script.
     #[command(after_help = "Examples:
@@ -388,18 +388,34 @@ pub(super) fn execute(
             account_report(&get_subresource(client, &account, "")?)
         }
         AccountCommand::Find { text } => super::search::find(client, &text.join(" ")),
-        AccountCommand::List => {
-            let accounts: Response<Accounts> = client.get("/v1/accounts")?;
-            let mut lines = String::new();
-            for row in &accounts.accounts {
-                let currency = parse_currency(&row.currency).map_err(Failure::lacks)?;
-                let balance = show(row.balance_minor, currency);
-                let closed = if row.closed.is_some() { "  (closed)" } else { "" };
-                lines += &format!("{}  {balance:>18}  {}{closed}\n", row.account, row.name);
-            }
-            Ok(Report::answered(lines, &accounts))
-        }
+        AccountCommand::List => list(&client.get("/v1/accounts")?),
     }
+}
+
+fn list(accounts: &Response<Accounts>) -> Result<Report, Failure> {
+    let mut rows = vec![["Account", "Available", "Reserved", "Total", "Name"].map(str::to_owned)];
+    for row in &accounts.accounts {
+        let currency = parse_currency(&row.currency).map_err(Failure::lacks)?;
+        let total = row.balance_minor.checked_add(row.reserved_minor);
+        let total = total.ok_or_else(|| Failure::lacks(anyhow!("an account's total overflows")))?;
+        let closed = if row.closed.is_some() { "  (closed)" } else { "" };
+        rows.push([
+            row.account.clone(),
+            show_number(row.balance_minor, currency),
+            show_number(row.reserved_minor, currency),
+            show(total, currency),
+            format!("{}{closed}", row.name),
+        ]);
+    }
+    let [first, second, third] =
+        [1, 2, 3].map(|at| rows.iter().map(|it| it[at].len()).max().unwrap_or(0));
+    let mut shown = String::new();
+    for [id, available, reserved, total, name] in &rows {
+        shown += &format!(
+            "{id:32}  {available:>first$}  {reserved:>second$}  {total:>third$}  {name}\n"
+        );
+    }
+    Ok(Report::answered(shown, accounts))
 }
 
 /// Posts a request with an idempotency key, generated if `reference` is absent, so that the user

@@ -2,6 +2,7 @@
 //! recovery after the binary is killed under load.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods, missing_docs, unreachable_pub)]
 
+mod account_list;
 mod advances;
 mod ageing;
 mod aliases;
