@@ -8,7 +8,7 @@ use hundi_gateway_storage::db::{Database, if_migrated, member_imports, notes};
 use hundi_gateway_storage::journal::{AccountRow, StoreError};
 use hundi_gateway_types::base::account_number::AccountNumber;
 use hundi_gateway_types::base::house::is_house;
-use hundi_gateway_types::base::name_search::NameQuery;
+use hundi_gateway_types::base::name_search::are_spelt_alike;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::EscrowId;
 use hundi_ledger::money::Currency;
@@ -115,9 +115,7 @@ impl Directory {
             return true;
         };
         is_same_name(typed, name)
-            || typed.is_ascii() != name.is_ascii()
-                && NameQuery::new(typed).matches_fuzzily(name)
-                && NameQuery::new(name).matches_fuzzily(typed)
+            || typed.is_ascii() != name.is_ascii() && are_spelt_alike(typed, name)
     }
 
     /// A phone may be a relative's, and अनीता sounds like Amit to a search.

@@ -3,7 +3,7 @@
 use super::sheet::MemberList;
 use crate::cli::sheet_file::table;
 use hundi_gateway_operations::dto::members::{MemberOutcome, MemberValues};
-use hundi_gateway_types::base::name_search::NameQuery;
+use hundi_gateway_types::base::name_search::are_spelt_alike;
 use hundi_node::command_line::paragraph;
 use hundi_node::pasted::quoted;
 use hundi_node::village::VillageName;
@@ -44,9 +44,8 @@ pub(super) fn render(list: &MemberList, rows: &[MemberOutcome]) -> String {
 pub(super) fn similar_villages(rows: &[MemberOutcome]) -> Vec<String> {
     let (villages, mut warnings) = (villages(rows), Vec::new());
     for (at, (one, _)) in villages.iter().enumerate().filter(|_| villages.len() <= VILLAGES_MAX) {
-        let sought = NameQuery::new(one);
         for (other, _) in &villages[at + 1..] {
-            if sought.matches_fuzzily(other) && NameQuery::new(other).matches_fuzzily(one) {
+            if are_spelt_alike(one, other) {
                 let [one, other] = [one, other].map(|it| quoted(it));
                 warnings
                     .push(format!("{one} and {other} are two villages: if not, spell them alike."));

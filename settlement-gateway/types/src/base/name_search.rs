@@ -101,6 +101,24 @@ impl PhoneticWord {
     }
 }
 
+/// Returns whether two whole names may be spellings of one: each is a fuzzy match of the other, and
+/// they have the same numbers.
+pub fn are_spelt_alike(one: &str, other: &str) -> bool {
+    NameQuery::new(one).matches_fuzzily(other)
+        && NameQuery::new(other).matches_fuzzily(one)
+        && numbers(one) == numbers(other)
+}
+
+/// Lists a name's numbers: the digits of any script without leading zeros, and Roman numerals of
+/// more than one letter, which cannot be initials.
+fn numbers(name: &str) -> Vec<String> {
+    let name = any_ascii::any_ascii(name).to_ascii_lowercase();
+    let digits = name.split(|it: char| !it.is_ascii_digit()).filter(|it| !it.is_empty());
+    let roman =
+        words(&name).filter(|word| word.len() > 1 && word.chars().all(|it| "ivx".contains(it)));
+    digits.map(|it| it.trim_start_matches('0')).chain(roman).map(str::to_owned).collect()
+}
+
 /// Normalises a name for comparison: lower case, straight apostrophes and Unicode NFC.
 pub fn normalise_name(text: &str) -> String {
     if text.is_ascii() {
@@ -277,6 +295,27 @@ mod tests {
             ("आशा", "Isha"),
         ] {
             assert!(!NameQuery::new(query).matches_fuzzily(name), "{query} {name}");
+        }
+    }
+
+    #[test]
+    fn names_that_differ_in_a_number_are_not_spelt_alike() {
+        for (one, other, expected) in [
+            ("V3", "V33", false),
+            ("Ward 3", "Ward 4", false),
+            ("Ward3", "Ward4", false),
+            ("Rampur", "Rampur2", false),
+            ("Ward 1-2", "Ward 12", false),
+            ("Ward I", "Ward II", false),
+            ("Ward II", "Ward III", false),
+            ("वार्ड ३", "वार्ड ३३", false),
+            ("Rampur", "Rampoor", true),
+            ("Rampur 3", "Rampoor 3", true),
+            ("Ward03", "Ward3", true),
+            ("Lakshmi Devi", "लक्ष्मी देवी", true),
+        ] {
+            assert_eq!(are_spelt_alike(one, other), expected, "{one} {other}");
+            assert_eq!(are_spelt_alike(other, one), expected, "{other} {one}");
         }
     }
 
