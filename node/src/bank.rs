@@ -10,7 +10,7 @@ mod recall;
 mod time_jumps;
 mod uplink;
 
-pub use client::{BankClient, Dialer, UNREACHABLE, tls_provider};
+pub use client::{BankClient, Dialer, UNREACHABLE, private_authorities, tls_provider};
 pub use delegate_keys::DELEGATE_KEYS;
 pub use membership::Membership;
 

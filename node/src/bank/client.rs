@@ -51,13 +51,18 @@ pub fn tls_provider() -> Arc<rustls::crypto::CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())
 }
 
+/// Reads the certificates in `SSL_CERT_FILE`.
+pub fn private_authorities() -> Vec<CertificateDer<'static>> {
+    match std::env::var_os("SSL_CERT_FILE").map(CertificateDer::pem_file_iter) {
+        Some(Ok(certificates)) => certificates.map_while(Result::ok).collect(),
+        _ => Vec::new(),
+    }
+}
+
 /// TLS connector that trusts Mozilla's root certificates and those in `SSL_CERT_FILE`.
 static TLS: LazyLock<Result<TlsConnector, rustls::Error>> = LazyLock::new(|| {
     let mut roots = RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() };
-    let file = std::env::var_os("SSL_CERT_FILE");
-    if let Some(Ok(certificates)) = file.map(CertificateDer::pem_file_iter) {
-        roots.add_parsable_certificates(certificates.map_while(Result::ok));
-    }
+    roots.add_parsable_certificates(private_authorities());
     let config = ClientConfig::builder_with_provider(tls_provider())
         .with_safe_default_protocol_versions()?;
     Ok(Arc::new(config.with_root_certificates(roots).with_no_client_auth()).into())

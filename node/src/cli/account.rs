@@ -4,7 +4,7 @@ use anyhow::{Context, anyhow};
 use hundi_api::Problem;
 use hundi_api::app::WalletBalance;
 use hundi_api::phone_wallet::{Account, Bank, Line};
-use hundi_node::bank::{Membership, tls_provider};
+use hundi_node::bank::{Membership, private_authorities, tls_provider};
 use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report, paragraph};
 use hundi_node::device;
@@ -18,7 +18,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
 use std::time::Duration;
-use ureq::tls::TlsConfig;
+use ureq::tls::{Certificate, RootCerts, TlsConfig};
 use ureq::{Agent, Body};
 
 /// Maximum number of transactions in the text output. The JSON output includes all.
@@ -50,8 +50,18 @@ pub(super) fn ask<T: DeserializeOwned>(
     about: Option<String>,
 ) -> Result<(T, u64), Failure> {
     let (keys, network) = (device::keys(home)?, home.network()?.id());
-    let agent = agent(origin);
-    let bank_info: Bank = parse_response(origin, agent.get(format!("{origin}/v1/bank")).call())?;
+    let (mut agent, url) = (build_agent(origin, RootCerts::WebPki), format!("{origin}/v1/bank"));
+    let mut answered = agent.get(&url).call();
+    // One `ureq` agent cannot trust both Mozilla's authorities and others.
+    if answered.as_ref().is_err_and(|it| it.to_string().contains("invalid peer certificate")) {
+        let own = private_authorities();
+        if !own.is_empty() {
+            let roots = own.iter().map(|it| Certificate::from_der(it).to_owned());
+            agent = build_agent(origin, RootCerts::from(roots));
+            answered = agent.get(&url).call();
+        }
+    }
+    let bank_info: Bank = parse_response(origin, answered)?;
     if bank_info.bank != keys.author.bank.0 {
         let name = sanitise(&bank_info.name, TEXT_MAX);
         let other = format!("{name} at {origin} is not the bank of this device");
@@ -109,9 +119,11 @@ pub(super) fn parse_bank_origin(text: &str) -> Result<String, Failure> {
     })
 }
 
-fn agent(origin: &str) -> Agent {
-    let tls = TlsConfig::builder().unversioned_rustls_crypto_provider(tls_provider()).build();
-    let config = Agent::config_builder().tls_config(tls).http_status_as_error(false);
+fn build_agent(origin: &str, roots: RootCerts) -> Agent {
+    let tls = TlsConfig::builder().unversioned_rustls_crypto_provider(tls_provider());
+    let config = Agent::config_builder()
+        .tls_config(tls.root_certs(roots).build())
+        .http_status_as_error(false);
     let config = config.timeout_global(Some(REQUEST_TIMEOUT));
     // Bypass proxies for a bank on localhost, which they cannot reach.
     let host = origin.split_once("://").map_or(origin, |(_, host)| host);

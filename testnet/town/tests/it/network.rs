@@ -353,6 +353,8 @@ fn device_on_another_machine_joins_over_https_and_pays() {
     let balance =
         || Ok(serde_json::from_slice(&device("balance").output()?.stdout).unwrap_or_default());
     wait_until(balance, |it: &Value| it["can_pay_now_minor"].as_u64() > Some(0)).unwrap();
+    assert_eq!(succeed(device("account"))["currency"], "INR");
+    assert!(!device("account").env_remove("SSL_CERT_FILE").output().unwrap().status.success());
     let mut request = on(host, &hundi, "--json request 10 --dir");
     request.arg(up.ready["phones"][0]["dir"].as_str().unwrap());
     device(&format!("pay {}", succeed(request)["uri"].as_str().unwrap())).output().unwrap();
