@@ -7,7 +7,8 @@ use crate::{Finding, Tree};
 /// The `[package]` keys that every crate must inherit.
 const INHERITED: [&str; 5] = ["version", "edition", "rust-version", "license", "publish"];
 
-/// The manifest that lists every dependency, which therefore does not count as a use.
+/// The manifest that lists every dependency, which therefore does not count as a use. It has its own
+/// lints, which allow unused dependencies.
 const FEATURES: &str = "testnet/features/Cargo.toml";
 /// Indirect dependencies that are declared only to fix their features.
 const FEATURES_ONLY: [&str; 2] = ["either", "futures-executor"];
@@ -97,7 +98,7 @@ fn check_crate(path: &str, text: &str, used: &mut BTreeSet<String>) -> Vec<Findi
     let inherits = |table: &str, key: &str| {
         lines(text).any(|line| line.table == table && line.key == key && line.value == "true")
     };
-    if !inherits("lints", "workspace") {
+    if path != FEATURES && !inherits("lints", "workspace") {
         findings.push(Finding::new(path, 0, "write [lints] workspace = true"));
     }
     for key in INHERITED {
@@ -212,6 +213,14 @@ mod tests {
         ])));
         for missing in ["[lints] workspace", "version.workspace", "edition.workspace"] {
             assert!(found.contains(missing), "{missing} is not in {found}");
+        }
+    }
+
+    #[test]
+    fn only_the_features_crate_may_have_its_own_lints() {
+        let manifest = PACKAGE.replace("[lints]\nworkspace = true\n", "[lints.cargo]\n");
+        for (path, count) in [(FEATURES, 0), ("a/Cargo.toml", 1)] {
+            assert_eq!(check_crate(path, &manifest, &mut BTreeSet::new()).len(), count, "{path}");
         }
     }
 
