@@ -1,7 +1,10 @@
 //! The payment schemes, their names and the defaults of their markets.
 
+use strum::{EnumString, IntoStaticStr};
+
 /// A payment scheme that a merchant code can name.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, EnumString, IntoStaticStr)]
+#[strum(serialize_all = "lowercase", ascii_case_insensitive)]
 pub enum Scheme {
     /// Malaysia's national scheme.
     DuitNow,
@@ -27,6 +30,7 @@ pub enum Scheme {
     /// A card network.
     Card,
     /// Any other scheme in an EMVCo code.
+    #[strum(serialize = "emv")]
     Other,
 }
 
@@ -39,38 +43,9 @@ pub(crate) struct Market {
 }
 
 impl Scheme {
-    /// Every scheme.
-    pub const ALL: &[Self] = &[
-        Self::DuitNow,
-        Self::PayNow,
-        Self::BharatQr,
-        Self::Upi,
-        Self::Tng,
-        Self::Boost,
-        Self::GrabPay,
-        Self::PromptPay,
-        Self::Qris,
-        Self::Pix,
-        Self::Card,
-        Self::Other,
-    ];
-
     /// Returns the stable identifier for APIs and settings.
     pub fn id(self) -> &'static str {
-        match self {
-            Self::DuitNow => "duitnow",
-            Self::PayNow => "paynow",
-            Self::BharatQr => "bharatqr",
-            Self::Upi => "upi",
-            Self::Tng => "tng",
-            Self::Boost => "boost",
-            Self::GrabPay => "grabpay",
-            Self::PromptPay => "promptpay",
-            Self::Qris => "qris",
-            Self::Pix => "pix",
-            Self::Card => "card",
-            Self::Other => "emv",
-        }
+        self.into()
     }
 
     /// Returns the display name.
@@ -93,7 +68,7 @@ impl Scheme {
 
     /// Finds a scheme by its identifier, ignoring case.
     pub fn from_id(id: &str) -> Option<Self> {
-        Self::ALL.iter().copied().find(|scheme| scheme.id().eq_ignore_ascii_case(id))
+        id.parse().ok()
     }
 
     /// Returns the scheme's currency, or `None` if this crate cannot write the scheme's codes.

@@ -114,7 +114,7 @@ pub struct Line {
 }
 
 /// A transaction type.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::VariantArray)]
 #[serde(rename_all = "snake_case")]
 pub enum Kind {
     /// An offline payment from a device.
@@ -280,19 +280,6 @@ fn check(statement: &Statement) -> Result<(), WriteError> {
         }
     }
     Ok(())
-}
-
-impl Kind {
-    const ALL: [Kind; 8] = [
-        Kind::Payment,
-        Kind::Refund,
-        Kind::Counter,
-        Kind::Transfer,
-        Kind::Sweep,
-        Kind::TopUp,
-        Kind::Correction,
-        Kind::Agent,
-    ];
 }
 
 impl Line {

@@ -2,6 +2,7 @@
 
 use crate::Kind;
 use serde::{Deserialize, Serialize};
+use strum::VariantArray;
 
 /// The language of a document.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -105,7 +106,7 @@ impl Words {
         let names = [self.title, self.account, self.opening, self.closing, self.came_in];
         let heads = [self.went_out, self.date, self.kind, self.who, self.amount, self.balance];
         let rest = [self.nothing, self.whole_day, self.made, self.page, self.slip, self.recovered];
-        let kinds = Kind::ALL.into_iter().flat_map(move |kind| self.kind_labels(kind));
+        let kinds = Kind::VARIANTS.iter().flat_map(move |kind| self.kind_labels(*kind));
         let months = self.months.into_iter().chain(self.short_months);
         names.into_iter().chain(heads).chain(rest).chain([self.by_bank]).chain(kinds).chain(months)
     }
@@ -232,7 +233,7 @@ mod tests {
             (&HINDI, include_str!("../../counter/words/hi.json")),
         ] {
             let page: serde_json::Value = serde_json::from_str(page).unwrap();
-            for kind in Kind::ALL {
+            for &kind in Kind::VARIANTS {
                 let name = serde_json::to_value(kind).unwrap();
                 let name = name.as_str().unwrap();
                 let shown = ["in", "out"].map(|way| page[format!("{name}-{way}")].clone());

@@ -116,7 +116,10 @@ fn payable_amount_includes_mandatory_fee_but_not_tip() {
 
 #[test]
 fn schemes_are_found_by_their_id() {
-    assert!(Scheme::ALL.iter().all(|scheme| Scheme::from_id(scheme.id()) == Some(*scheme)));
+    for id in "duitnow paynow bharatqr upi tng boost grabpay promptpay qris pix card emv".split(' ')
+    {
+        assert_eq!(Scheme::from_id(&id.to_uppercase()).map(Scheme::id), Some(id));
+    }
     assert_eq!((Scheme::Other.id(), Scheme::from_id("cash")), ("emv", None));
 }
 

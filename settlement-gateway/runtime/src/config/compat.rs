@@ -1,11 +1,11 @@
 //! Names and default ports of the compatibility APIs, which emulate other payment systems for their
 //! existing clients.
 
-use std::fmt;
 use std::net::SocketAddr;
 
 /// A compatibility API: another system's API that the gateway can emulate.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display, strum::EnumString)]
+#[strum(serialize_all = "lowercase", ascii_case_insensitive)]
 pub enum CompatApi {
     /// The backend API of payapp, a separate offline payment app.
     Payapp,
@@ -18,17 +18,6 @@ pub enum CompatApi {
 }
 
 impl CompatApi {
-    const ALL: [Self; 4] = [Self::Payapp, Self::Switch, Self::Wallet, Self::Vendor];
-
-    fn name(self) -> &'static str {
-        match self {
-            Self::Payapp => "payapp",
-            Self::Switch => "switch",
-            Self::Wallet => "wallet",
-            Self::Vendor => "vendor",
-        }
-    }
-
     /// Returns the local port that this API's clients use by default.
     fn port(self) -> u16 {
         match self {
@@ -43,17 +32,10 @@ impl CompatApi {
         let (name, address) = text
             .split_once('=')
             .map_or((text, None), |(name, address)| (name, Some(address.trim())));
-        let system =
-            Self::ALL.into_iter().find(|it| it.name().eq_ignore_ascii_case(name.trim()))?;
+        let system: Self = name.trim().parse().ok()?;
         Some((
             system,
             address.map_or(Some(([127, 0, 0, 1], system.port()).into()), |it| it.parse().ok())?,
         ))
-    }
-}
-
-impl fmt::Display for CompatApi {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
     }
 }

@@ -1,7 +1,8 @@
 //! Configurable columns of the postings export.
 
 /// A column of the postings export.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::EnumString, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case", ascii_case_insensitive)]
 pub enum Column {
     /// Posting date in the bank's time zone.
     Date,
@@ -33,33 +34,14 @@ impl Column {
     /// Columns exported by default.
     pub const USUAL: [Self; 6] =
         [Self::Date, Self::Account, Self::Debit, Self::Credit, Self::Text, Self::Reference];
-    const OTHERS: [Self; 6] =
-        [Self::Time, Self::Book, Self::Name, Self::MainNumber, Self::Amount, Self::Currency];
 
     /// Returns the name used in the setting and in the export's header row.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Date => "date",
-            Self::Time => "time",
-            Self::Account => "account",
-            Self::Book => "book",
-            Self::Name => "name",
-            Self::MainNumber => "main_number",
-            Self::Debit => "debit",
-            Self::Credit => "credit",
-            Self::Amount => "amount",
-            Self::Currency => "currency",
-            Self::Text => "text",
-            Self::Reference => "reference",
-        }
+        self.into()
     }
 
     /// Parses a comma-separated list of column names.
     pub fn list(text: &str) -> Option<Vec<Self>> {
-        let named = |name: &str| {
-            let mut all = Self::USUAL.into_iter().chain(Self::OTHERS);
-            all.find(|it| it.name().eq_ignore_ascii_case(name.trim()))
-        };
-        text.split(',').map(named).collect()
+        text.split(',').map(|name| name.trim().parse().ok()).collect()
     }
 }

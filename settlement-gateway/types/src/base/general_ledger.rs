@@ -3,9 +3,10 @@
 
 use hundi_journal::account::CustomerId;
 use hundi_journal::books::general;
+use strum::VariantArray;
 
 /// A type of general ledger account. The values are stored in account IDs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, VariantArray)]
 pub enum GeneralLedger {
     /// Asset: the bank's balance at a provider.
     Provider = 0,
@@ -30,19 +31,6 @@ pub enum GeneralLedger {
 }
 
 impl GeneralLedger {
-    const ALL: [Self; 10] = [
-        Self::Provider,
-        Self::Charges,
-        Self::Commission,
-        Self::FeeIncome,
-        Self::ExchangeMargin,
-        Self::ExchangePosition,
-        Self::Receivable,
-        Self::Losses,
-        Self::Unidentified,
-        Self::BankLosses,
-    ];
-
     /// Returns the account of this type. `rail` matters only if each rail has its own.
     pub fn account(self, rail: &str) -> CustomerId {
         let mut code = [self as u8, 0, 0, 0, 0, 0, 0];
@@ -61,7 +49,7 @@ impl GeneralLedger {
     /// Returns the type of an account, or `None` if it is not in the general ledger.
     pub fn of(account: &CustomerId) -> Option<Self> {
         let [kind, ..] = general::code(account)?;
-        Self::ALL.into_iter().find(|it| *it as u8 == kind)
+        Self::VARIANTS.iter().copied().find(|it| *it as u8 == kind)
     }
 
     pub(crate) fn is_per_rail(self) -> bool {
@@ -93,7 +81,7 @@ mod tests {
 
     #[test]
     fn accounts_are_house_accounts_and_differ_from_transit_and_exchange() {
-        for kind in GeneralLedger::ALL {
+        for &kind in GeneralLedger::VARIANTS {
             let (one, other) = (kind.account("one"), kind.account("other"));
             assert_eq!((GeneralLedger::of(&one), one != other), (Some(kind), kind.is_per_rail()));
             assert!(is_house(&one));

@@ -2,10 +2,8 @@
 
 use super::Problem;
 use super::effects::Effect;
-use super::staff::UnknownVariant;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use std::str::FromStr;
 use utoipa::ToSchema;
 
 /// The header in which the operator gives the reason for a request. Requests that carry it are
@@ -16,6 +14,8 @@ pub const REASON_HEADER: &str = "hundi-reason";
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 #[schema(as = DeedState)]
+#[derive(strum::EnumString, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum State {
     /// The change was executed.
     Done,
@@ -33,21 +33,7 @@ pub enum State {
 impl State {
     /// Returns the state's name as used in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            State::Done => "done",
-            State::Refused => "refused",
-            State::Waits => "waits",
-            State::Declined => "declined",
-            State::Unclear => "unclear",
-        }
-    }
-}
-
-impl FromStr for State {
-    type Err = UnknownVariant;
-    fn from_str(text: &str) -> Result<Self, UnknownVariant> {
-        let all = [State::Done, State::Refused, State::Waits, State::Declined, State::Unclear];
-        all.into_iter().find(|state| state.name() == text).ok_or(UnknownVariant)
+        self.into()
     }
 }
 

@@ -2,7 +2,6 @@
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
-use std::str::FromStr;
 use utoipa::ToSchema;
 
 /// A staff role, in ascending order of privilege. Each role includes the permissions of those
@@ -21,8 +20,11 @@ use utoipa::ToSchema;
     BorshDeserialize,
     ToSchema,
     clap::ValueEnum,
+    strum::EnumString,
+    strum::IntoStaticStr,
 )]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum Role {
     /// Has read-only access to everything.
     Auditor,
@@ -39,26 +41,7 @@ pub enum Role {
 impl Role {
     /// Returns the role's name as used in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            Role::Auditor => "auditor",
-            Role::Support => "support",
-            Role::Teller => "teller",
-            Role::Reviewer => "reviewer",
-            Role::Admin => "admin",
-        }
-    }
-}
-
-/// The error for a string that names no variant of an enum.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("unknown value")]
-pub struct UnknownVariant;
-
-impl FromStr for Role {
-    type Err = UnknownVariant;
-    fn from_str(text: &str) -> Result<Self, UnknownVariant> {
-        let all = [Role::Auditor, Role::Support, Role::Teller, Role::Reviewer, Role::Admin];
-        all.into_iter().find(|role| role.name() == text).ok_or(UnknownVariant)
+        self.into()
     }
 }
 
