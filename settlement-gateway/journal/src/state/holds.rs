@@ -148,10 +148,4 @@ impl Bank {
             .format1_pots()
             .filter(|pot| self.books().balances(pot.escrow()).any(|it| it.1 > 0))
     }
-
-    /// Every escrow account with money in it.
-    pub fn pots(&self) -> impl Iterator<Item = EscrowId> + '_ {
-        let funded = self.open_holds().iter().filter(|(_, hold)| !hold.progress.balance.is_zero());
-        funded.map(|(pot, _)| *pot).chain(self.unconverted_holds())
-    }
 }
