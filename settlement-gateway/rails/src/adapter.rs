@@ -81,12 +81,15 @@ pub trait Adapter: Debug + Send + Sync {
     }
 
     /// Authenticates a webhook, and returns the reference that it is about, if any. Nothing else in
-    /// a webhook is trusted. `header` looks up a header by its lower-case name.
+    /// a webhook is trusted. `header` looks up a header by its lower-case name. The default
+    /// refuses every webhook.
     fn verify_webhook(
         &self,
-        header: &dyn Fn(&str) -> Option<String>,
-        body: &[u8],
-    ) -> Result<Option<String>, WebhookError>;
+        _header: &dyn Fn(&str) -> Option<String>,
+        _body: &[u8],
+    ) -> Result<Option<String>, WebhookError> {
+        Err(WebhookError::Unauthenticated)
+    }
 
     /// Returns the JSON body that acknowledges a webhook.
     fn webhook_reply(&self) -> &'static str {

@@ -11,7 +11,7 @@ use crate::api::{self, Api, PAGES_MAX, Reply};
 use crate::json::Json;
 use crate::{
     Adapter, CallError, CoreAccount, CoreBanking, Endpoint, EntryOutcome, LedgerEntry, Lookup,
-    Record, Report, Request, Secret, Submitted, WebhookError, decimal,
+    Record, Report, Request, Secret, Submitted, decimal,
 };
 use jiff::ToSpan;
 use jiff::civil::Date;
@@ -234,14 +234,6 @@ impl Adapter for Fineract {
 
     fn is_account_problem(&self, message: &str) -> bool {
         api::is_access_denied(message)
-    }
-
-    fn verify_webhook(
-        &self,
-        _: &dyn Fn(&str) -> Option<String>,
-        _: &[u8],
-    ) -> Result<Option<String>, WebhookError> {
-        Err(WebhookError::Unauthenticated)
     }
 
     fn core_banking(&self) -> Option<&dyn CoreBanking> {

@@ -21,7 +21,7 @@ use hundi_journal::account::CustomerId;
 use hundi_ledger::money::Currency;
 use hundi_rails::{
     Adapter, CallError, Destination, Direction, Lookup, Money, REFUND_SCHEME, Report, Status,
-    Submitted, WebhookError,
+    Submitted,
 };
 use incoming::CreditedPayments;
 use std::collections::BTreeMap;
@@ -174,14 +174,6 @@ impl Adapter for Client {
             after = next;
         }
         Err(CallError::Unknown("the member's list of payments does not end".to_owned()))
-    }
-
-    fn verify_webhook(
-        &self,
-        _: &dyn Fn(&str) -> Option<String>,
-        _: &[u8],
-    ) -> Result<Option<String>, WebhookError> {
-        Err(WebhookError::Unauthenticated)
     }
 }
 
