@@ -30,7 +30,7 @@ mod tests {
     use super::*;
     use crate::{Account, Kind, Language, Line};
 
-    fn statement(name: &str) -> Statement {
+    pub(super) fn statement(name: &str) -> Statement {
         let line = Line {
             date: "2026-12-01".to_owned(),
             time: "14:05".to_owned(),

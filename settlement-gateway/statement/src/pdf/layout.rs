@@ -518,7 +518,7 @@ fn fitting_prefix<'t>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Kind, Language};
+    use crate::Kind;
 
     /// A mock text measurer in which each grapheme is half as wide as the font size.
     fn halves(text: &str, style: Style) -> Length {
@@ -526,44 +526,26 @@ mod tests {
     }
 
     fn pages(name: &str, lines: usize) -> Vec<Page> {
+        let mut statement = crate::pdf::tests::statement(name);
         let line = Line {
             date: "2026-12-03".to_owned(),
-            time: "14:05".to_owned(),
             kind: Kind::Counter,
-            other: name.to_owned(),
             memo: String::new(),
-            slip: String::new(),
-            recovered: false,
-            refund_of: String::new(),
-            payment_id: String::new(),
-            by_bank: false,
             change_minor: -125_000,
             balance_minor: 5,
             id: String::new(),
+            ..statement.accounts[0].lines[0].clone()
         };
-        let account = Account {
-            account: "3f2a91bc".to_owned(),
-            name: name.to_owned(),
-            currency: "INR".to_owned(),
-            opening_minor: 12_500_005,
-            closing_minor: 5,
-            lines: vec![line; lines],
-            days: vec![crate::Day {
-                date: "2026-12-03".to_owned(),
-                in_minor: 0,
-                out_minor: 125_000 * i64::try_from(lines).unwrap(),
-                balance_minor: 5,
-            }],
-        };
-        let statement = Statement {
-            bank: "Village Bank".to_owned(),
-            time_zone: "Asia/Kolkata".to_owned(),
-            from: "2026-12-01".to_owned(),
-            to: "2026-12-31".to_owned(),
-            made_at: "2027-01-01T09:00:00+05:30".to_owned(),
-            language: Language::En,
-            accounts: vec![account],
-        };
+        let account = &mut statement.accounts[0];
+        account.account = "3f2a91bc".to_owned();
+        (account.opening_minor, account.closing_minor) = (12_500_005, 5);
+        account.lines = vec![line; lines];
+        account.days.push(crate::Day {
+            date: "2026-12-03".to_owned(),
+            in_minor: 0,
+            out_minor: 125_000 * i64::try_from(lines).unwrap(),
+            balance_minor: 5,
+        });
         lay_out(&statement, &halves).unwrap()
     }
 
