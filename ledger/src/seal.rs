@@ -34,9 +34,6 @@ const VIEW_TAG_CONTEXT: &str = "hundi v1 body view tag";
 
 const IV_BYTES: usize = 32;
 const WRAP_BYTES: usize = 1 + 32;
-/// Size overhead of encrypting a payment body, in bytes: the IV, a short tag by which the payee
-/// recognises its own payments, and the body's key encrypted for the payee.
-pub const SEAL_OVERHEAD_BYTES: usize = IV_BYTES + WRAP_BYTES;
 
 /// An X25519 secret key, used only for encryption. It is zeroised on drop and never printed.
 pub struct SealingSecret {

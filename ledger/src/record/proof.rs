@@ -241,13 +241,6 @@ impl Proof {
     }
 }
 
-impl Verified<Proof> {
-    /// Returns the two headers, which were verified with the proof.
-    pub fn verified_headers(&self) -> [Verified<SignedHeader>; 2] {
-        self.headers().map(Verified)
-    }
-}
-
 impl Verified<Entry> {
     /// Returns the entry's verified header, without the body.
     pub fn verified_header(&self) -> Verified<SignedHeader> {

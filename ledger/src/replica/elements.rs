@@ -141,14 +141,6 @@ impl Replica {
         self.head.fingerprint(key)
     }
 
-    /// Returns a short keyed hash of [`Replica::evidence_elements`]. Use a fresh `key`.
-    pub fn evidence_fingerprint(&self, key: &[u8; 32]) -> [u8; 6] {
-        let mut evidence = self.head.clone();
-        self.bank_elements.values().for_each(|element| evidence.replace(Some(element), None));
-        let wide = evidence.fingerprint(key);
-        core::array::from_fn(|at| wide[at])
-    }
-
     /// Checks that no freeze issued by `bank` is missing, against the freeze digest in its newest
     /// bulletin (periodic signed status). Returns that bulletin's number, or 0 if a freeze is
     /// missing or the bulletin is absent or revoked.

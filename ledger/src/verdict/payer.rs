@@ -6,7 +6,7 @@ use crate::money::Amount;
 use crate::record::entry::Kind;
 use crate::record::grant::Grant;
 use crate::record::proof::Claim;
-use crate::record::receipt::{PayeeVerdict, Receipt, Statement};
+use crate::record::receipt::{Receipt, Statement};
 use crate::record::{Signed, Verified};
 use crate::replica::author::Author;
 use crate::replica::{Replica, Shelf};
@@ -151,16 +151,6 @@ fn is_behind(replica: &Replica, author: &Author, log: &Log, serial: Serial) -> b
     contradicted || decided
 }
 
-/// Returns the newest grant that the payer can spend from at time `now`, if any.
-pub fn current_grant<'a>(
-    replica: &'a Replica,
-    shelf: &dyn Shelf,
-    log: &Log,
-    now: u32,
-) -> Option<&'a Verified<Signed<Grant>>> {
-    grants_in_use(replica, shelf, log, now).pop()
-}
-
 /// Returns the grants that the payer can spend from at time `now`, oldest first.
 ///
 /// The result includes the newest of the [`open_grants`] that is valid at that time. If that grant
@@ -227,9 +217,4 @@ pub fn read_receipt(
     }
     let statement = receipt::open(&replica.network(), receipt, key)?;
     (statement.entry == *entry).then_some(statement)
-}
-
-/// Returns whether the payee accepted the payment.
-pub fn is_accepted(statement: &Statement) -> bool {
-    statement.verdict == PayeeVerdict::Accepted
 }

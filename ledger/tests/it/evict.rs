@@ -67,11 +67,7 @@ fn summary_snapshot(replica: &Replica) -> impl PartialEq + std::fmt::Debug + use
     let certified: Vec<_> =
         replica.authors().map(|author| (*author, replica.is_certified(author))).collect();
     (
-        (
-            replica.digest(),
-            replica.head_fingerprint(&[7; 32]),
-            replica.evidence_fingerprint(&[7; 32]),
-        ),
+        (replica.digest(), replica.head_fingerprint(&[7; 32])),
         (replica.elements().collect::<Vec<_>>(), replica.head_elements().collect::<Vec<_>>()),
         (replica.core_len(), replica.entries_len(), banks),
         (frozen, proven, cached, certified),

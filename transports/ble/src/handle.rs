@@ -166,16 +166,6 @@ impl Handle {
         Ok(())
     }
 
-    /// Waits until the link's send queue has room for one [`Handle::try_send`]. Another sender may
-    /// take the room first.
-    ///
-    /// # Errors
-    /// Returns `NoLink` if the link is not up.
-    pub async fn writable(&self, link: LinkId) -> Result<(), SendError> {
-        let window = self.windows.get(link).ok_or(SendError::NoLink)?;
-        window.reserve().await.map(drop).map_err(|_| SendError::NoLink)
-    }
-
     /// Closes a link after sending its queued messages; a `Down` event follows. Unknown links are
     /// ignored.
     pub async fn close(&self, link: LinkId) {

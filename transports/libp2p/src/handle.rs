@@ -169,16 +169,6 @@ impl Handle {
         })
     }
 
-    /// Waits until the link's send queue has room for one [`Handle::try_send`]. Another sender may
-    /// take the room first.
-    ///
-    /// # Errors
-    /// Returns `NoLink` if the link is not up.
-    pub async fn writable(&self, link: LinkId) -> Result<(), SendError> {
-        let window = self.shared.windows.get(link).ok_or(SendError::NoLink)?;
-        window.reserve().await.map(drop).map_err(|_| SendError::NoLink)
-    }
-
     /// Closes a link after sending its queued messages, for at most
     /// [`crate::limits::GOODBYE_TIMEOUT`]. [`Event::LinkDown`] follows. Unknown links are ignored.
     pub async fn close(&self, link: LinkId) {

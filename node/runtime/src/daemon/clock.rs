@@ -20,11 +20,6 @@ impl Clock {
     }
 
     /// Adds `seconds` to the system time that this process sees. For test networks only.
-    pub fn set_test_offset(seconds: u32) {
-        Self::set_signed_test_offset(seconds.into());
-    }
-
-    /// Like [`Clock::set_test_offset`], but also for a clock that is behind.
     pub fn set_signed_test_offset(seconds: i64) {
         TEST_OFFSET_S.store(seconds, Ordering::Relaxed);
     }
