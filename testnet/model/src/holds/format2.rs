@@ -5,7 +5,7 @@
 //! flight. Any input may then arrive at any time and any number of times, which covers stale reads,
 //! retries and gateway crashes.
 
-use super::{Attempt, FROZEN, Happening, Holds, ONCE, STANDS, Share, Terms, WHOLE, World};
+use super::{Attempt, FROZEN, Gateway, Happening, ONCE, STANDS, Share, Terms, WHOLE, World};
 use stateright::{Model, Property};
 
 /// Property: a hold's state agrees with its postings.
@@ -207,16 +207,11 @@ impl Model for JournalHolds {
                 steps.extend(
                     ORDINARY.into_iter().chain([Input::VoidFrozen]).map(|it| Step::Decide(at, it)),
                 );
-                earlier.extend([
-                    Happening::Loses(at),
-                    Happening::Lapses(at),
-                    Happening::GoesOn(at, false),
-                ]);
+                earlier.extend([Happening::Loses(at), Happening::Lapses(at)]);
             }
+            earlier.push(Happening::GoesOn(false));
         } else {
-            Holds::default().actions(&state.world, &mut earlier);
-            // The format 1 model already checks races between its gateways.
-            earlier.retain(|it| !matches!(it, Happening::Looks(_, 0)));
+            earlier.extend(state.world.happenings());
             steps.push(Step::Activate);
         }
         steps.extend(earlier.into_iter().map(Step::Format1));
@@ -224,15 +219,13 @@ impl Model for JournalHolds {
 
     fn next_state(&self, last: &State, step: Step) -> Option<State> {
         Some(match step {
-            Step::Format1(it) => {
-                State { world: Holds::default().next_state(&last.world, it)?, ..*last }
-            }
+            Step::Format1(it) => State { world: last.world.after(it), ..*last },
             Step::Decide(at, input) => self.decide(last, at, input),
             Step::Activate => {
                 let mut next = State { is_active: true, ..last.clone() };
                 if !self.has(Bug::EscrowTakesTransfers) {
                     // The journal rejects every format 1 transfer that is still in flight.
-                    next.world.gateways = Default::default();
+                    next.world.gateway = Gateway::Idle;
                 }
                 next
             }

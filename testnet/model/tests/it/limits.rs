@@ -3,8 +3,8 @@
 
 use hundi_model::advance::{self, Advance};
 use hundi_model::cover::{self, Cover};
+use hundi_model::holds;
 use hundi_model::holds::format2::{self, JournalHolds};
-use hundi_model::holds::{self, Holds};
 use hundi_model::limits::{self, Limits};
 use hundi_model::market::{self, Market};
 use hundi_model::villages::{self, Villages};
@@ -63,21 +63,6 @@ fn renewing_grants_never_lets_offline_payee_accept_above_payers_limit() {
 #[test]
 #[ignore = "long: every reachable state"]
 fn money_in_escrow_is_paid_out_or_returned_exactly_once() {
-    assert_all_properties(Holds::default());
-    for (bug, law) in [
-        (holds::Bug::OnePotForAll, holds::WHOLE),
-        (holds::Bug::SumOfAttempt, holds::ONCE),
-        (holds::Bug::TermsFirst, holds::STANDS),
-        (holds::Bug::NeverExpires, holds::EMPTIED),
-        (holds::Bug::ReturnsWithoutTerms, holds::FROZEN),
-    ] {
-        assert_violates(Holds { bug: Some(bug) }, law);
-    }
-}
-
-#[test]
-#[ignore = "long: every reachable state"]
-fn escrow_invariants_survive_journal_format_upgrade() {
     assert_all_properties(JournalHolds::default());
     for (bug, law) in [
         (format2::Bug::SumOfAttempt, holds::ONCE),
