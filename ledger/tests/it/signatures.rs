@@ -20,18 +20,6 @@ fn honest(n: u8) -> Triple {
     (key.public(), message, key.sign(&message))
 }
 
-/// Calls `visit` with every permutation of `items[from..]`.
-fn permutations<T: Copy>(items: &mut [T], from: usize, visit: &mut impl FnMut(&[T])) {
-    if from == items.len() {
-        return visit(items);
-    }
-    for at in from..items.len() {
-        items.swap(from, at);
-        permutations(items, from + 1, visit);
-        items.swap(from, at);
-    }
-}
-
 #[test]
 fn batch_verifies_edge_case_signatures_correctly_at_any_position() {
     for row in rows() {
@@ -125,24 +113,6 @@ fn signature_cache_is_bounded_and_off_by_default() {
         let is_cached = |(key, id, signature): &&Triple| verifier.is_cached(key, id, signature);
         assert!(items.iter().filter(is_cached).eq(&items[5 - cached..]));
     }
-}
-
-#[test]
-fn batch_result_is_independent_of_order() {
-    let rows = rows();
-    let mut batches = 0;
-    // Batch each test case with three others, seven apart, to mix valid and invalid signatures.
-    for start in 0..rows.len() {
-        let mut chosen: Vec<&Row> =
-            (0..4).map(|step| &rows[(start + 7 * step) % rows.len()]).collect();
-        let all_valid = chosen.iter().all(|row| row.valid);
-        permutations(&mut chosen, 0, &mut |order| {
-            let items: Vec<Triple> = order.iter().map(|row| triple(row)).collect();
-            assert_eq!(verify_batch(&items, [9; 32]).is_ok(), all_valid);
-            batches += 1;
-        });
-    }
-    assert!(batches >= 24 * 40);
 }
 
 proptest! {

@@ -88,19 +88,28 @@ fn payment_from_log_that_bank_contradicts_is_not_accepted() {
     assert_ne!(verdict(&mut world, first, payee), Some(PayeeVerdict::Accepted));
 }
 
-/// A clone of the payer offers a payment whose sequence number the bank's checkpoint already lists
-/// as settled for a different entry.
+/// The bank's checkpoint lists the payer's entry 1 as settled. A clone offers its own entry 1, the
+/// successor of that entry, or a later one whose hash chain does not lead back to the frontier.
 #[test]
-fn settled_sequence_number_cannot_be_reused() {
-    let mut world = World::new();
-    let first = world.add(CHEAT, 10_000);
-    let [shop, payee] = [2, 3].map(|seed| world.add(seed, 0));
-    world.pay_at_stall(first, shop, 1_000);
-    let second = world.add_copy(first);
-    let one = world.pay_at_stall(first, shop, 1_000);
-    // The payer's first entry never reaches the bank, so the checkpoint lists only the second.
-    publish_checkpoint(&mut world, payee, None, &[(1, one)]);
-    assert_ne!(verdict(&mut world, second, payee), Some(PayeeVerdict::Accepted));
+fn payment_must_chain_to_entries_settled_by_bank() {
+    for (earlier, has_frontier) in [(0, false), (1, false), (2, true)] {
+        let mut world = World::new();
+        let first = world.add(CHEAT, 10_000);
+        let [shop, friend, payee] = [2, 3, 4].map(|seed| world.add(seed, 0));
+        let zero = world.pay_at_stall(first, shop, 1_000);
+        let second = world.add_copy(first);
+        let one = world.pay_at_stall(first, shop, 1_000);
+        if has_frontier {
+            publish_checkpoint(&mut world, payee, Some((1, one)), &[(0, zero), (1, one)]);
+        } else {
+            // Entry 0 never reaches the bank.
+            publish_checkpoint(&mut world, payee, None, &[(1, one)]);
+        }
+        for _ in 0..earlier {
+            world.pay_at_stall(second, friend, 1_000);
+        }
+        assert_ne!(verdict(&mut world, second, payee), Some(PayeeVerdict::Accepted), "{earlier}");
+    }
 }
 
 /// Returns whether a relaying phone still delivers a payment that the bank's checkpoint
@@ -126,36 +135,4 @@ fn disputed_payment_arrives(decided: u32) -> bool {
 #[test]
 fn disputed_payment_is_relayed_despite_conflicting_bank_checkpoint() {
     assert_eq!([64, 65].map(disputed_payment_arrives), [true; 2]);
-}
-
-/// A clone of the payer offers a payment that follows its own version of entry 1. The bank's
-/// checkpoint lists a different entry 1 as settled.
-#[test]
-fn payment_whose_predecessor_contradicts_checkpoint_is_not_accepted() {
-    let mut world = World::new();
-    let first = world.add(CHEAT, 10_000);
-    let [shop, friend, payee] = [2, 3, 4].map(|seed| world.add(seed, 0));
-    world.pay_at_stall(first, shop, 1_000);
-    let second = world.add_copy(first);
-    let one = world.pay_at_stall(first, shop, 1_000);
-    publish_checkpoint(&mut world, payee, None, &[(1, one)]);
-    world.pay_at_stall(second, friend, 1_000);
-    assert_ne!(verdict(&mut world, second, payee), Some(PayeeVerdict::Accepted));
-}
-
-/// The bank's checkpoint gives the hash of the last entry that it processed in the payer's log. A
-/// clone of the payer offers a later payment whose hash chain does not lead back to that entry.
-#[test]
-fn payment_must_chain_to_last_entry_processed_by_bank() {
-    let mut world = World::new();
-    let first = world.add(CHEAT, 10_000);
-    let [shop, friend, payee] = [2, 3, 4].map(|seed| world.add(seed, 0));
-    let zero = world.pay_at_stall(first, shop, 1_000);
-    let second = world.add_copy(first);
-    let one = world.pay_at_stall(first, shop, 1_000);
-    publish_checkpoint(&mut world, payee, Some((1, one)), &[(0, zero), (1, one)]);
-    for _ in 0..2 {
-        world.pay_at_stall(second, friend, 1_000);
-    }
-    assert_ne!(verdict(&mut world, second, payee), Some(PayeeVerdict::Accepted));
 }

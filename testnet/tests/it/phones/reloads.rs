@@ -5,22 +5,12 @@ use hundi_testnet::harness::test_bank::Counter;
 use serde_json::{Value, json};
 use std::time::Duration;
 
+/// Pays a series of requests while reloading the wallet at least 100 times. Asserts that every
+/// acknowledged payment survives, that no request is paid twice, and that the bank opens no
+/// double-spend case.
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn reload_while_paying_loses_nothing() {
-    reload_while_paying(6);
-}
-
-#[test]
-#[ignore = "browser: needs chromium, page"]
-fn hundred_reloads_while_paying_lose_nothing() {
-    reload_while_paying(100);
-}
-
-/// Pays a series of requests while reloading the wallet at least `stops` times. Asserts that every
-/// acknowledged payment survives, that no request is paid twice, and that the bank opens no
-/// double-spend case.
-fn reload_while_paying(stops: usize) {
     const PAY: &str = "import('/page/device.js').then(async ({ ask }) => {
         const told = JSON.parse(sessionStorage.told ?? '[]');
         for (const uri of JSON.parse(sessionStorage.requests)) {
@@ -29,6 +19,7 @@ fn reload_while_paying(stops: usize) {
             sessionStorage.told = JSON.stringify(told);
         }
     }); return null";
+    let stops: usize = 100;
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
