@@ -1,7 +1,7 @@
 //! Tests of the best-effort cache: which items it retains under flooding, and how sync sessions
 //! offer them to a peer.
 
-use crate::sync_limits::{ContactOutcome, configs, run_session};
+use crate::contact::{ContactOutcome, configs, run_session};
 use crate::world::{A, Node, Writer, certificate, grant, id, receipt};
 use hundi_ledger::limits::{
     CACHE_ENTRIES_PER_AUTHOR_MAX, CACHE_RECEIPTS_PER_SIGNER_MAX,

@@ -3,6 +3,7 @@
 
 mod adversary;
 mod cache;
+mod contact;
 mod documents;
 mod evict;
 mod generate;

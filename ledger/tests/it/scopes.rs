@@ -1,7 +1,7 @@
 //! Tests of partial replicas: small devices that store only the authors whose hashed ID is in a
 //! given range, and still sync with other nodes.
 
-use crate::sync_limits::{configs, run_session, sync_pair};
+use crate::contact::{configs, run_session, sync_pair};
 use crate::world::{
     A, Node, Writer, author, certificate, checkpoint_with, freeze_with, grant, network, proof,
 };

@@ -1,6 +1,7 @@
 //! Tests of sync sessions over an in-memory link: convergence, bandwidth cost, link faults and
 //! hostile peers.
 
+use crate::contact::{ContactOutcome, Delivery, TAG_TURN, configs, run_over_link, unlimited};
 use crate::generate::{self, Coverage, over_seeds};
 use crate::world::{
     A, Node, Writer, author, certificate, checkpoint_at, checkpoint_with, freeze_with, grant,
@@ -10,13 +11,11 @@ use hundi_ledger::limits::PROVEN_VERIFICATIONS_PER_SESSION_MAX;
 use hundi_ledger::record::entry::{Header, Kind};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::proof::Claim;
-use hundi_ledger::replica::{Key, Shelf, Status};
+use hundi_ledger::replica::Status;
 use hundi_ledger::sync::{Config, Out, Session, SyncError, TAG_ITEM, TURNS_MAX};
 use hundi_seeded::SeededRng;
-use std::collections::{BTreeSet, VecDeque};
 
 const TAG_OPEN: u8 = 1;
-const TAG_TURN: u8 = 4;
 const TAG_CACHE: u8 = 8;
 const TAG_WANTS: u8 = 10;
 const TAG_EQUAL: u8 = 15;
@@ -24,45 +23,6 @@ const TAG_EQUAL: u8 = 15;
 /// sender has more to send, or has finished.
 const MORE: u8 = 0;
 const FINISHED: u8 = 2;
-
-/// Transcript and results of one simulated sync session.
-#[derive(Debug, Default)]
-struct SessionLog {
-    /// Whether each side reported being in sync, initiator first. `None` if it did not finish.
-    done: [Option<bool>; 2],
-    /// Every message sent, as (sender index, bytes).
-    sent: Vec<(usize, Vec<u8>)>,
-    /// Number of entry signatures that each side verified.
-    verified: [u32; 2],
-    offered: [BTreeSet<Key>; 2],
-    errors: usize,
-}
-
-impl SessionLog {
-    fn bytes(&self, items: bool) -> usize {
-        let of = self.sent.iter().filter(|(_, bytes)| (bytes[0] == TAG_ITEM) == items);
-        of.map(|(_, bytes)| bytes.len()).sum()
-    }
-
-    fn turns(&self) -> usize {
-        self.sent.iter().filter(|(_, bytes)| bytes[0] == TAG_TURN).count()
-    }
-
-    /// Returns the items that one side sent, in order.
-    fn items(&self, side: usize) -> Vec<Item> {
-        let of = self.sent.iter().filter(|(from, bytes)| *from == side && bytes[0] == TAG_ITEM);
-        of.map(|(_, bytes)| Item::decode(&id(), &bytes[1..]).unwrap()).collect()
-    }
-}
-
-/// How the simulated link treats one message.
-#[derive(Clone, Copy, PartialEq)]
-enum Delivery {
-    Arrives,
-    Twice,
-    Lost,
-    Cut,
-}
 
 /// Applies a received item as a real node would, skipping known entries and counting entry
 /// signature checks in `verified`.
@@ -78,89 +38,23 @@ fn receive(node: &mut Node, bytes: &[u8], verified: &mut u32) {
     node.ingest(bytes);
 }
 
-/// Runs one sync session between two nodes. The byte `link` is repeated to form the connection's
-/// handshake hash. `fate` maps each message's index to whether it is delivered, duplicated or lost,
-/// or the link is cut.
+/// Runs one sync session, in which `fate` decides each message's delivery by its index.
 fn run_session(
     nodes: &mut [Node; 2],
     link: u8,
     configs: [Config; 2],
     mut fate: impl FnMut(usize) -> Delivery,
-) -> SessionLog {
-    let mut log = SessionLog::default();
-    let mut queue: VecDeque<(usize, Vec<u8>)> = VecDeque::new();
-    let [config, other] = configs;
-    let (first, outs) =
-        Session::open(true, &[link; 32], &nodes[0].replica, &nodes[0].shelf, config);
-    let (second, none) =
-        Session::open(false, &[link; 32], &nodes[1].replica, &nodes[1].shelf, other);
-    assert!(none.is_empty());
-    let mut sessions = [first, second];
-    let mut pending = vec![(0, outs)];
-    loop {
-        for (side, outs) in pending.drain(..) {
-            for out in outs {
-                match out {
-                    Out::Send(bytes) => queue.push_back((side, bytes)),
-                    Out::SendItem(key) => {
-                        if let Some(item) = nodes[side].shelf.item(&key) {
-                            queue.push_back((side, [&[TAG_ITEM][..], &item].concat()));
-                        }
-                    }
-                    Out::Received(item) => {
-                        receive(&mut nodes[side], &item, &mut log.verified[side]);
-                    }
-                    Out::Done { in_sync } => {
-                        assert_eq!(log.done[side].replace(in_sync), None, "done once");
-                    }
-                }
-            }
-        }
-        let Some((from, bytes)) = queue.pop_front() else { break };
-        let fate = fate(log.sent.len());
-        log.sent.push((from, bytes.clone()));
-        if fate == Delivery::Cut {
-            break;
-        }
-        let to = 1 - from;
-        for _ in 0..[Delivery::Lost, Delivery::Arrives, Delivery::Twice]
-            .iter()
-            .position(|it| *it == fate)
-            .unwrap()
-        {
-            match sessions[to].handle(&bytes, &nodes[to].replica, &nodes[to].shelf) {
-                Ok(outs) => {
-                    // Apply received items before handling the next message.
-                    let (items, rest) =
-                        outs.into_iter().partition(|out| matches!(out, Out::Received(_)));
-                    let items: Vec<Out> = items;
-                    for out in items {
-                        let Out::Received(item) = out else { unreachable!() };
-                        receive(&mut nodes[to], &item, &mut log.verified[to]);
-                    }
-                    pending.push((to, rest));
-                }
-                Err(_) => log.errors += 1,
-            }
-        }
-    }
-    log.offered = sessions.map(Session::into_offered);
-    log
-}
-
-fn unlimited() -> Config {
-    Config { others_items_max: usize::MAX, ..Config::default() }
-}
-
-fn configs() -> [Config; 2] {
-    [unlimited(), unlimited()]
+) -> ContactOutcome {
+    let apply = |node: &mut Node, item: &[u8]| receive(node, item, &mut 0);
+    let mut indexes = 0_usize..;
+    run_over_link(nodes, link, configs, apply, |_, _, _| fate(indexes.next().unwrap()))
 }
 
 /// Runs a sync session on a fault-free link. Asserts that both sides report being in sync exactly
 /// when their digests match.
-fn sync_pair(nodes: &mut [Node; 2], link: u8) -> SessionLog {
+fn sync_pair(nodes: &mut [Node; 2], link: u8) -> ContactOutcome {
     let log = run_session(nodes, link, configs(), |_| Delivery::Arrives);
-    assert_eq!(log.errors, 0);
+    assert_eq!(log.errors, []);
     let equal = nodes[0].digest() == nodes[1].digest();
     assert_eq!(log.done, [Some(equal); 2], "both say what is so");
     log
@@ -268,7 +162,7 @@ fn interrupted_session_keeps_progress() {
 fn equal_replicas_sync_in_sixteen_bytes() {
     let (mut nodes, _) = pair();
     let log = sync_pair(&mut nodes, 1);
-    let bytes = log.bytes(false);
+    let bytes = log.metadata;
     println!("in sync: {bytes} bytes, {} messages", log.sent.len());
     assert!(bytes <= 16 && log.sent.len() == 2);
     // With `force`, the nodes reconcile even though their fingerprints match.
@@ -291,14 +185,12 @@ fn small_difference_syncs_with_little_metadata() {
     }
     let log = sync_pair(&mut nodes, 3);
     println!(
-        "10 of 1,000: {} bytes of metadata, {} of items, {} turns",
-        log.bytes(false),
-        log.bytes(true),
-        log.turns()
+        "10 of 1,000: {} bytes of metadata, {} items, {} turns",
+        log.metadata, log.items, log.turns
     );
     assert_eq!(log.done, [Some(true); 2]);
-    assert_eq!(log.items(0).len() + log.items(1).len(), 10, "nothing but what is missing");
-    assert!(log.bytes(false) < 6_000);
+    assert_eq!(log.items_of(0).len() + log.items_of(1).len(), 10, "nothing but what is missing");
+    assert!(log.metadata < 6_000);
 }
 
 #[test]
@@ -311,7 +203,7 @@ fn empty_node_syncs_in_one_session() {
         nodes.rotate_left(side);
         let log = sync_pair(&mut nodes, 1);
         assert_eq!(log.done, [Some(true); 2]);
-        println!("300 grants to an empty node: {} turns", log.turns());
+        println!("300 grants to an empty node: {} turns", log.turns);
     }
     nodes.reverse();
 }
@@ -340,9 +232,9 @@ fn entries_settled_by_bank_are_not_resent() {
             assert_eq!(node.core(&writer.id), [5, 6, 7]);
         }
         let entries: Vec<u32> = log
-            .items(0)
+            .items_of(0)
             .into_iter()
-            .chain(log.items(1))
+            .chain(log.items_of(1))
             .filter_map(|item| match item {
                 Item::Entry(entry) => Some(entry.header().sequence()),
                 _ => None,
@@ -394,7 +286,7 @@ fn freezes_and_proofs_are_sent_before_entries() {
         nodes[side].ingest(&freeze_with(author(A, 51), |_| {})).unwrap();
         let log = sync_pair(&mut nodes, 5);
         assert_eq!(log.done, [Some(true); 2]);
-        let sent = log.items(side);
+        let sent = log.items_of(side);
         let first: Vec<u32> = sent.iter().map(rank).collect();
         let evidence = first.iter().rposition(|rank| *rank == 1).unwrap();
         assert!(!first[..evidence].contains(&3), "before every entry: {first:?}");
@@ -423,8 +315,8 @@ fn large_freeze_set_syncs_only_missing_items() {
     nodes[0].ingest(&freeze_with(author(A, 5_000), |_| {})).unwrap();
     let log = sync_pair(&mut nodes, 1);
     assert_eq!(log.done, [Some(true); 2]);
-    assert_eq!(log.items(0).len(), 2, "a grant and a freeze");
-    assert_eq!(log.items(1).len(), 0);
+    assert_eq!(log.items_of(0).len(), 2, "a grant and a freeze");
+    assert_eq!(log.items_of(1).len(), 0);
 }
 
 #[test]
@@ -439,7 +331,7 @@ fn receipts_sync_after_entries_and_once_per_connection() {
     assert_eq!(log.done, [Some(true); 2]);
     assert_eq!(nodes[1].replica.receipts().count(), 5);
     let order: Vec<bool> =
-        log.items(0).iter().map(|item| matches!(item, Item::Receipt(_))).collect();
+        log.items_of(0).iter().map(|item| matches!(item, Item::Receipt(_))).collect();
     assert!(order.is_sorted(), "receipts last");
     let offer = log.sent.iter().position(|(_, bytes)| bytes[0] == TAG_CACHE).unwrap();
     let entry = log.sent.iter().position(|(_, bytes)| bytes[..2] == [TAG_ITEM, 7]).unwrap();

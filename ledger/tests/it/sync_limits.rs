@@ -1,113 +1,22 @@
 //! Tests of sync sessions at their limits: short connections, large differences, hostile messages,
 //! memory use, and replica changes during a session.
 
+use crate::contact::{TAG_TURN, configs, run_session, sync_pair, unlimited};
 use crate::world::{A, Node, Writer, author, certificate, checkpoint_at, grant, id, receipt};
 use hundi_ledger::id::{AuthorId, PublicKey};
 use hundi_ledger::record::item::Item;
-use hundi_ledger::replica::{Key, Shelf, Status};
+use hundi_ledger::replica::Status;
 use hundi_ledger::sync::{Config, Out, Session, SyncError, TAG_ITEM};
 use hundi_seeded::SeededRng;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 
 const TAG_HAVE: u8 = 3;
-const TAG_TURN: u8 = 4;
 const TAG_SYMBOLS: u8 = 6;
 const TAG_MORE: u8 = 7;
 const TAG_WANTS: u8 = 10;
 const TAG_RANGES: u8 = 11;
 const MORE: [u8; 2] = [TAG_TURN, 0];
 const SYMBOL_BYTES: usize = 12;
-
-/// Results and statistics of one simulated sync session.
-#[derive(Default)]
-pub(crate) struct ContactOutcome {
-    pub(crate) done: [Option<bool>; 2],
-    errors: Vec<SyncError>,
-    /// Number of messages per message tag.
-    tags: BTreeMap<u8, usize>,
-    turns: usize,
-    metadata: usize,
-    pub(crate) items: usize,
-    longest: usize,
-    memory: usize,
-    /// Storage keys of the cached entries and receipts that each side has already offered to its
-    /// peer on this connection.
-    pub(crate) offered: [BTreeSet<Key>; 2],
-}
-
-fn unlimited() -> Config {
-    Config { others_items_max: usize::MAX, ..Config::default() }
-}
-
-/// Runs one sync session. `between` is called before each message is delivered: it may modify the
-/// message or the nodes, or return `false` to cut the link.
-pub(crate) fn run_session(
-    nodes: &mut [Node; 2],
-    link: u8,
-    configs: [Config; 2],
-    mut between: impl FnMut(&mut [Node; 2], usize, &mut Vec<u8>) -> bool,
-) -> ContactOutcome {
-    let mut met = ContactOutcome::default();
-    let open = |side: usize, config| {
-        let Node { replica, shelf, .. } = &nodes[side];
-        Session::open(side == 0, &[link; 32], replica, shelf, config)
-    };
-    let [first, second] = configs;
-    let ((first, outs), (second, _)) = (open(0, first), open(1, second));
-    let mut sessions = [first, second];
-    let mut queue: VecDeque<(usize, Vec<u8>)> = VecDeque::new();
-    let mut pending = (0, outs);
-    loop {
-        let (side, outs) = &mut pending;
-        for out in outs.drain(..) {
-            match out {
-                Out::Send(bytes) => queue.push_back((*side, bytes)),
-                Out::SendItem(key) => {
-                    if let Some(item) = nodes[*side].shelf.item(&key) {
-                        queue.push_back((*side, [&[TAG_ITEM][..], &item].concat()));
-                    }
-                }
-                Out::Received(item) => drop(nodes[*side].apply(&item)),
-                Out::Done { in_sync } => met.done[*side] = Some(in_sync),
-            }
-        }
-        let Some((from, mut bytes)) = queue.pop_front() else { break };
-        if !between(nodes, from, &mut bytes) {
-            break;
-        }
-        let tag = bytes.first().copied().unwrap_or_default();
-        *met.tags.entry(tag).or_default() += 1;
-        met.turns += usize::from(tag == TAG_TURN);
-        if tag == TAG_ITEM {
-            met.items += 1;
-        } else {
-            met.metadata += bytes.len();
-            met.longest = met.longest.max(bytes.len());
-        }
-        let to = 1 - from;
-        let outs = match sessions[to].handle(&bytes, &nodes[to].replica, &nodes[to].shelf) {
-            Ok(outs) => outs,
-            Err(error) => {
-                met.errors.push(error);
-                Vec::new()
-            }
-        };
-        met.memory = sessions.iter().map(Session::memory_bytes).max().unwrap().max(met.memory);
-        pending = (to, outs);
-    }
-    met.offered = sessions.map(Session::into_offered);
-    met
-}
-
-pub(crate) fn configs() -> [Config; 2] {
-    [unlimited(), unlimited()]
-}
-
-pub(crate) fn sync_pair(nodes: &mut [Node; 2], link: u8) -> ContactOutcome {
-    let met = run_session(nodes, link, configs(), |_, _, _| true);
-    assert_eq!(met.errors, []);
-    met
-}
 
 fn grants(numbers: impl Iterator<Item = u32>) -> Vec<Vec<u8>> {
     numbers.map(|number| grant(author(A, number), 0)).collect()
@@ -377,9 +286,10 @@ fn corrupt_reconciliation_symbols_fall_back_to_range_comparison() {
             true
         });
         assert_eq!(met.errors, []);
-        assert!(met.tags.contains_key(&TAG_RANGES), "{:?}", met.tags);
+        let tags: BTreeSet<u8> = met.sent.iter().map(|(_, bytes)| bytes[0]).collect();
+        assert!(tags.contains(&TAG_RANGES), "{tags:?}");
         let equal = nodes[0].digest() == nodes[1].digest();
-        assert!(equal, "ranges always end: {:?} {:?}", met.tags, met.done);
+        assert!(equal, "ranges always end: {tags:?} {:?}", met.done);
         assert_eq!(met.done, [Some(true); 2]);
     }
 }
