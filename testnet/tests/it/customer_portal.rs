@@ -2,7 +2,7 @@
 
 use crate::back_office::{SCREEN, click_link, create_family, log_in_staff};
 use crate::phones::savings::{NUMBER, bank_with_core, refresh_latest_transfer};
-use crate::phones::{request_payment, save_screenshot};
+use crate::phones::{copy_link, request_payment, save_screenshot};
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::test_bank::{Counter, PHONE};
 use serde_json::{Value, json};
@@ -33,12 +33,9 @@ fn customer_paying_shop_in_web_portal_is_charged_once() {
     asha.sees("₹1,000").unwrap();
 
     request_payment(&ravi, "70", "lunch", &bank.dir().join("code.png"));
-    ravi.run("navigator.clipboard.writeText = async (text) => { window.copied = text; }").unwrap();
-    ravi.press("Copy it as a link").unwrap();
-    ravi.sees("Copied").unwrap();
-    let link = ravi.run("return window.copied").unwrap();
+    let link = copy_link(&ravi);
     asha.go(&format!("{page}#/pay")).unwrap();
-    asha.write("#who", link.as_str().unwrap()).unwrap();
+    asha.write("#who", &link).unwrap();
     asha.press("Continue").unwrap();
     asha.sees("lunch").unwrap();
     asha.press("Pay ₹70 to Ravi's Tea").unwrap();
@@ -55,7 +52,7 @@ fn customer_paying_shop_in_web_portal_is_charged_once() {
     asha.run(go_on).unwrap();
     asha.sees("Money in and out").unwrap();
     asha.run(go_on).unwrap();
-    asha.write("#who", link.as_str().unwrap()).unwrap();
+    asha.write("#who", &link).unwrap();
     asha.press("Continue").unwrap();
     asha.sees("already paid this").unwrap();
     let paid = format!("/v1/accounts/{}/payments", taken["account"].as_str().unwrap());

@@ -1,7 +1,9 @@
 //! Browser tests of the wallet's use of its bank account: logging in to the customer portal with
 //! the device key, and paying online when an amount exceeds the offline limit.
 
-use crate::phones::{edit_page_file, request_payment, save_screenshot};
+use crate::phones::{
+    edit_page_file, enrol_through_proxy, request_payment, save_screenshot, total_balance,
+};
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::tcp_proxy::Road;
 use hundi_testnet::harness::test_bank::{Counter, PHONE};
@@ -20,29 +22,6 @@ fn open_account(window: &Window<'_>) {
 fn scan(payer: &Window<'_>, code: &Path) {
     payer.press("Pay somebody").unwrap();
     payer.write("input[type=file]", code.to_str().unwrap()).unwrap();
-}
-
-/// Returns the total of the accounts with this name, including money reserved for offline use.
-fn total_balance(bank: &Counter, name: &str) -> u64 {
-    let accounts: Value = bank.client().get("/v1/accounts").unwrap();
-    let rows = accounts["accounts"].as_array().unwrap().iter().filter(|row| row["name"] == name);
-    rows.map(|row| ["balance_minor", "reserved_minor"].map(|it| row[it].as_u64().unwrap()))
-        .map(|both| both.iter().sum::<u64>())
-        .sum()
-}
-
-/// Enrols a customer whose phone connects through the proxy `road`, so that a test can take it
-/// offline.
-fn enrol_through_proxy<'d>(
-    bank: &Counter,
-    driver: &'d Driver,
-    name: &str,
-    road: &Road,
-) -> Window<'d> {
-    let phone = driver.open_by(PHONE, road).unwrap();
-    bank.invite(&phone, name).unwrap();
-    bank.join(&phone, |_| ()).unwrap();
-    phone
 }
 
 #[test]

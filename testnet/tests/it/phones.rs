@@ -46,6 +46,29 @@ pub(crate) fn save_screenshot(window: &Window<'_>, name: &str) {
     }
 }
 
+/// Enrols a customer whose phone connects through the proxy `road`, so that a test can take it
+/// offline.
+pub(crate) fn enrol_through_proxy<'d>(
+    bank: &Counter,
+    driver: &'d Driver,
+    name: &str,
+    road: &Road,
+) -> Window<'d> {
+    let phone = driver.open_by(PHONE, road).unwrap();
+    bank.invite(&phone, name).unwrap();
+    bank.join(&phone, |_| ()).unwrap();
+    wait_until_cached(&phone);
+    phone
+}
+
+/// Returns the total of the accounts with this name, including money reserved for offline use.
+pub(crate) fn total_balance(bank: &Counter, name: &str) -> u64 {
+    let accounts: Value = bank.client().get("/v1/accounts").unwrap();
+    let rows = accounts["accounts"].as_array().unwrap().iter().filter(|row| row["name"] == name);
+    rows.flat_map(|row| ["balance_minor", "reserved_minor"].map(|it| row[it].as_u64().unwrap()))
+        .sum()
+}
+
 /// Switches a wallet to the home screen for payers. The harness enrols every phone with the home
 /// screen for sellers.
 pub(crate) fn use_payer_home(phone: &Window<'_>) {
@@ -79,9 +102,17 @@ pub(crate) fn pay(payer: &Window<'_>, picture: &Path, button: &str) {
 
 /// Presses "Copy it as text" and returns the contents of the QR codes on the screen.
 pub(crate) fn copy_codes(payer: &Window<'_>) -> String {
+    copy(payer, "Copy it as text")
+}
+
+pub(crate) fn copy_link(phone: &Window<'_>) -> String {
+    copy(phone, "Copy it as a link")
+}
+
+fn copy(payer: &Window<'_>, button: &str) -> String {
     let keep = "navigator.clipboard.writeText = async (text) => { window.copied = text; }";
     payer.run(keep).unwrap();
-    payer.press("Copy it as text").unwrap();
+    payer.press(button).unwrap();
     payer.sees("Copied").unwrap();
     payer.run("return window.copied").unwrap().as_str().unwrap().to_owned()
 }
@@ -167,12 +198,8 @@ fn payment_settles_with_one_phone_online() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let roads = [0, 1].map(|_| Road::new(bank.people().unwrap()).unwrap());
-    let [ravi, asha] = [0, 1].map(|at| {
-        let phone = driver.open_by(PHONE, &roads[at]).unwrap();
-        bank.invite(&phone, ["Ravi's Tea", "Asha"][at]).unwrap();
-        bank.join(&phone, |_| ()).unwrap();
-        phone
-    });
+    let [ravi, asha] = [0, 1]
+        .map(|at| enrol_through_proxy(&bank, &driver, ["Ravi's Tea", "Asha"][at], &roads[at]));
     let code = bank.dir().join("code.png");
 
     // Only the shop is online: it submits the payment to the bank.
@@ -220,11 +247,8 @@ fn offline_payment_succeeds_with_blurred_qr_code_images() {
     });
     bank.close().unwrap();
     request_payment(&ravi, "45", "samosa", &bank.dir().join("code.png"));
-    ravi.run("navigator.clipboard.writeText = async (text) => { window.copied = text; }").unwrap();
-    ravi.press("Copy it as a link").unwrap();
-    ravi.sees("Copied").unwrap();
-    let link = ravi.run("return window.copied").unwrap();
-    film_blurred(&films[1], &[link.as_str().unwrap()]).unwrap();
+    let link = copy_link(&ravi);
+    film_blurred(&films[1], &[link.as_str()]).unwrap();
     asha.press("Pay somebody").unwrap();
     asha.press("Pay ₹45").unwrap();
     asha.sees("Do not pay again").unwrap();
@@ -300,13 +324,7 @@ fn shop_refunds_payment_that_arrives_after_sale_was_cancelled() {
     ravi.sees("You have").unwrap();
     ravi.press("Give it back").unwrap();
     ravi.press("Give ₹70 back").unwrap();
-    let held = |name: &str| {
-        let accounts: Value = bank.client().get("/v1/accounts").unwrap();
-        let rows = accounts["accounts"].as_array().unwrap();
-        let row = rows.iter().find(|row| row["name"] == name).unwrap();
-        row["balance_minor"].as_u64().unwrap() + row["reserved_minor"].as_u64().unwrap()
-    };
-    let is_one = || [held("Ravi's Tea"), held("Asha")] == [507_000, 493_000];
+    let is_one = || ["Ravi's Tea", "Asha"].map(|it| total_balance(&bank, it)) == [507_000, 493_000];
     until("one of the two is paid", is_one);
 }
 

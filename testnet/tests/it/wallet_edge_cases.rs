@@ -2,7 +2,9 @@
 //! wrong clock and an interrupted page load.
 
 use crate::phones::feedback::MOCK_SPEECH;
-use crate::phones::{copy_codes, edit_page_file, paste, pay, request_payment, save_screenshot};
+use crate::phones::{
+    copy_codes, copy_link, edit_page_file, paste, pay, request_payment, save_screenshot,
+};
 use hundi_kit::wait::until;
 use hundi_kit::{Node, staff};
 use hundi_testnet::harness::browser::{Driver, Window};
@@ -70,11 +72,8 @@ fn browser_wallet_and_cli_pay_each_other() {
 
     let code = bank.dir().join("code.png");
     request_payment(&asha, "40", "mangoes", &code);
-    asha.run("navigator.clipboard.writeText = async (text) => { window.copied = text; }").unwrap();
-    asha.press("Copy it as a link").unwrap();
-    asha.sees("Copied").unwrap();
-    let link = asha.run("return window.copied").unwrap();
-    command(&["pay", link.as_str().unwrap()]);
+    let link = copy_link(&asha);
+    command(&["pay", link.as_str()]);
     asha.sees("from Sita").unwrap();
     asha.sees("●●●").unwrap();
 }

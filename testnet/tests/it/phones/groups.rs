@@ -2,11 +2,11 @@
 //! late synchronisation, and an outdated wallet version.
 
 use super::village::{BOXES, Namespaces};
-use super::{paste, save_screenshot, wait_until_cached};
+use super::{copy_link, enrol_through_proxy, paste, save_screenshot};
 use crate::accessibility::AxeChecker;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::tcp_proxy::Road;
-use hundi_testnet::harness::test_bank::{Counter, PHONE};
+use hundi_testnet::harness::test_bank::Counter;
 use hundi_testnet::harness::village::VillageBox;
 use hundi_testnet::town::paths;
 use hundi_testnet::town::world::copy_dir;
@@ -21,10 +21,7 @@ fn enrol_phones<'d, const N: usize>(
 ) -> [(Window<'d>, Road); N] {
     names.map(|name| {
         let road = Road::new(bank.people().unwrap()).unwrap();
-        let phone = driver.open_by(PHONE, &road).unwrap();
-        bank.invite(&phone, name).unwrap();
-        bank.join(&phone, |_| ()).unwrap();
-        wait_until_cached(&phone);
+        let phone = enrol_through_proxy(bank, driver, name, &road);
         phone.run("window.confirm = () => true").unwrap();
         (phone, road)
     })
@@ -50,10 +47,7 @@ fn create_group(phone: &Window<'_>) -> String {
     phone.press("New group").unwrap();
     phone.write("input[name=group]", "Friday").unwrap();
     phone.press("Start the group").unwrap();
-    phone.run("navigator.clipboard.writeText = async (text) => { window.copied = text; }").unwrap();
-    phone.press("Copy it as a link").unwrap();
-    phone.sees("Copied").unwrap();
-    phone.run("return window.copied").unwrap().as_str().unwrap().to_owned()
+    copy_link(phone)
 }
 
 fn join(phone: &Window<'_>, link: &str) {

@@ -1,6 +1,6 @@
 //! Tests paying merchants' orders with the wallet.
 
-use super::{PHONE, copy_codes, paste, wait_until_cached};
+use super::{copy_codes, enrol_through_proxy, paste};
 use hundi_testnet::harness::browser::Driver;
 use hundi_testnet::harness::tcp_proxy::Road;
 use hundi_testnet::harness::test_bank::Counter;
@@ -12,9 +12,7 @@ fn wallet_pays_merchant_orders_online_and_offline() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let shop = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     let road = Road::new(bank.people().unwrap()).unwrap();
-    let asha = driver.open_by(PHONE, &road).unwrap();
-    bank.invite(&asha, "Asha").unwrap();
-    bank.join(&asha, |_| ()).unwrap();
+    let asha = enrol_through_proxy(&bank, &driver, "Asha", &road);
     let call = |path: &str, body: Value| {
         shop.run(&format!(
             "return import('/page/online.js').then((it) => it.atCounter('{path}', {body}))"
@@ -42,7 +40,6 @@ fn wallet_pays_merchant_orders_online_and_offline() {
     asha.sees("Set aside for the shop").unwrap();
     asha.press("Done").unwrap();
 
-    wait_until_cached(&asha);
     road.close();
     scan(&orders[2], "Pay ₹14");
     asha.sees("checkout page scan this").unwrap();

@@ -1,10 +1,10 @@
 //! Tests the wallet's screens at an offline shop. The full matrix of payment methods is in
 //! `app/till.rs`.
 
-use super::{copy_codes, paste, pay, request_payment, wait_until_cached};
+use super::{copy_codes, enrol_through_proxy, paste, pay, request_payment};
 use hundi_testnet::harness::browser::Driver;
 use hundi_testnet::harness::tcp_proxy::Road;
-use hundi_testnet::harness::test_bank::{Counter, PHONE};
+use hundi_testnet::harness::test_bank::Counter;
 use serde_json::json;
 
 #[test]
@@ -14,13 +14,8 @@ fn offline_shop_counts_payment_from_online_customer_only_once() {
     let roads = [0, 1].map(|_| Road::new(bank.people().unwrap()).unwrap());
     // Too long for a receipt unless it is packed.
     let payer = "आशा कुमारी रामेश्वर श्रीवास्तव";
-    let [ravi, asha] = [0, 1].map(|at| {
-        let phone = driver.open_by(PHONE, &roads[at]).unwrap();
-        bank.invite(&phone, ["Ravi's Tea", payer][at]).unwrap();
-        bank.join(&phone, |_| ()).unwrap();
-        wait_until_cached(&phone);
-        phone
-    });
+    let [ravi, asha] =
+        [0, 1].map(|at| enrol_through_proxy(&bank, &driver, ["Ravi's Tea", payer][at], &roads[at]));
     roads[0].close();
     ravi.sees("No network").unwrap();
     let picture = bank.dir().join("code.png");

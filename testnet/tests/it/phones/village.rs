@@ -2,7 +2,7 @@
 //! pair to that of the phones and the bank, and the browsers treat the bank's site as public. Needs
 //! root and `ip`, like the mDNS test.
 
-use super::{pay, request_payment, save_screenshot, wait_until_cached};
+use super::{enrol_through_proxy, pay, request_payment, save_screenshot};
 use crate::accessibility::AxeChecker;
 use hundi_kit::wait::until;
 use hundi_testnet::harness::browser::{Driver, Window};
@@ -95,11 +95,7 @@ fn payments_made_through_offline_hub_settle_via_travelling_phone() {
         let mut home = street.at_box(|| VillageBox::start(&bank, BOXES[0], &["--listen", listen]));
         let roads = [0, 1, 2].map(|_| Road::new(bank.people().unwrap()).unwrap());
         let [ravi, asha, meena] = [0, 1, 2].map(|at| {
-            let phone = driver.open_by(PHONE, &roads[at]).unwrap();
-            bank.invite(&phone, ["Ravi's Tea", "Asha", "Meena"][at]).unwrap();
-            bank.join(&phone, |_| ()).unwrap();
-            wait_until_cached(&phone);
-            phone
+            enrol_through_proxy(&bank, &driver, ["Ravi's Tea", "Asha", "Meena"][at], &roads[at])
         });
         let check_screen = |phone: &Window<'_>, text: &str, name: &str| {
             phone.sees(text).unwrap();

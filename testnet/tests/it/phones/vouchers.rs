@@ -5,14 +5,14 @@ mod sound;
 mod till;
 
 use super::village::{BOXES, Namespaces};
-use super::{copy_codes, request_payment, save_screenshot, wait_until_cached};
+use super::{copy_codes, enrol_through_proxy, request_payment, save_screenshot, total_balance};
 use crate::accessibility::AxeChecker;
 use crate::back_office::{click_link, log_in_staff};
 use hundi_ledger::money::Amount;
 use hundi_ledger::voucher::Code;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::tcp_proxy::Road;
-use hundi_testnet::harness::test_bank::{Counter, PHONE};
+use hundi_testnet::harness::test_bank::Counter;
 use hundi_testnet::harness::village::VillageBox;
 use hundi_testnet::town::paths::Binaries;
 use hundi_testnet::town::process::run_json;
@@ -46,12 +46,6 @@ fn scan(shop: &Window<'_>, button: &str, code: &str, said: &str) {
     shop.sees(said).unwrap();
 }
 
-fn balance(bank: &Counter, name: &str) -> u64 {
-    let all: Value = bank.client().get("/v1/accounts").unwrap();
-    let found = all["accounts"].as_array().unwrap().iter().find(|it| it["name"] == name).unwrap();
-    found["balance_minor"].as_u64().unwrap() + found["reserved_minor"].as_u64().unwrap()
-}
-
 #[test]
 #[ignore = "browser: needs chromium, page, axe, netns, fonts"]
 fn printed_vouchers_are_redeemed_in_offline_shops() {
@@ -69,14 +63,8 @@ fn printed_vouchers_are_redeemed_in_offline_shops() {
             ["Ravi's Tea", "Asha", "Meena"],
             [0; 3].map(|_| Road::new(bank.people().unwrap()).unwrap()),
         );
-        let shops = [0, 1, 2].map(|at| {
-            let phone = driver.open_by(PHONE, &roads[at]).unwrap();
-            bank.invite(&phone, names[at]).unwrap();
-            bank.join(&phone, |_| ()).unwrap();
-            wait_until_cached(&phone);
-            phone
-        });
-        let ([ravi, asha, meena], before) = (&shops, names.map(|it| balance(&bank, it)));
+        let shops = [0, 1, 2].map(|at| enrol_through_proxy(&bank, &driver, names[at], &roads[at]));
+        let ([ravi, asha, meena], before) = (&shops, names.map(|it| total_balance(&bank, it)));
         let relief =
             post("/v1/accounts", json!({ "name": "Relief", "currency": "INR" }))["account"].clone();
         let relief = relief.as_str().unwrap();
@@ -200,10 +188,10 @@ fn printed_vouchers_are_redeemed_in_offline_shops() {
         let approve = format!("/v1/change-requests/{request}/second");
         bank.client().post::<Value>(&approve, &json!({ "agree": true })).unwrap();
         assert_eq!(
-            [0, 1, 2].map(|at| balance(&bank, names[at]) - before[at]),
+            [0, 1, 2].map(|at| total_balance(&bank, names[at]) - before[at]),
             [170_000, 160_000, 160_000]
         );
-        assert_eq!(balance(&bank, "Relief"), 10_000);
+        assert_eq!(total_balance(&bank, "Relief"), 10_000);
     });
 }
 
@@ -219,7 +207,7 @@ fn customer_and_staff_issue_vouchers() {
         save_screenshot(window, name);
         axe.assert_accessible(window, name);
     };
-    let (before, picture) = (balance(&bank, "Ravi's Tea"), bank.dir().join("code.png"));
+    let (before, picture) = (total_balance(&bank, "Ravi's Tea"), bank.dir().join("code.png"));
     let make = |sum: &str, is_bound: bool| {
         asha.press("Make a voucher").unwrap();
         asha.write("input.large", sum).unwrap();
@@ -298,5 +286,5 @@ fn customer_and_staff_issue_vouchers() {
     meera.press("Issue vouchers").unwrap();
     meera.press("Download PDF").unwrap();
     check_screen(&meera, "Print the file, then delete it", "desk-issued");
-    assert_eq!(balance(&bank, "Ravi's Tea"), before + 4_000);
+    assert_eq!(total_balance(&bank, "Ravi's Tea"), before + 4_000);
 }

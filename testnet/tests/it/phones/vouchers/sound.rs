@@ -1,8 +1,8 @@
 //! Vouchers by sound. What one page plays gets echo and noise, and reaches the other through
 //! Chromium's fake microphone.
 
-use super::super::{request_payment, save_screenshot, wait_until_cached};
-use super::{balance, vouchers};
+use super::super::{request_payment, save_screenshot, total_balance, wait_until_cached};
+use super::vouchers;
 use crate::accessibility::AxeChecker;
 use data_encoding::BASE64;
 use hundi_testnet::harness::browser::{Driver, Window};
@@ -94,7 +94,7 @@ fn vouchers_pay_by_sound_offline_and_recording_pays_nobody_else() {
     };
     let [asha, ravi, bystander] =
         ["Asha", "Ravi", "Meena"].map(|name| Phone::join(&bank, &driver, name));
-    let before = ["Ravi", "Meena"].map(|name| balance(&bank, name));
+    let before = ["Ravi", "Meena"].map(|name| total_balance(&bank, name));
     vouchers(&asha.window);
     asha.make_voucher("40", false);
     asha.make_voucher("60", true);
@@ -140,9 +140,9 @@ fn vouchers_pay_by_sound_offline_and_recording_pays_nobody_else() {
 
     bank.reopen().unwrap();
     ravi.window.sees("The money is on your account").unwrap();
-    let is_paid = || Ok(balance(&bank, "Ravi") == before[0] + 10_000);
+    let is_paid = || Ok(total_balance(&bank, "Ravi") == before[0] + 10_000);
     ravi.window.until(is_paid, "both vouchers").unwrap();
-    assert_eq!(balance(&bank, "Meena"), before[1]);
+    assert_eq!(total_balance(&bank, "Meena"), before[1]);
 }
 
 /// Prints how soon the shop has the voucher, with `--nocapture`. `SOUND_ROOMS` repeats it in more

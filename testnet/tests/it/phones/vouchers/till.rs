@@ -2,11 +2,11 @@
 //! village hub.
 
 use super::super::village::{BOXES, Namespaces};
-use super::super::{request_payment, wait_until_cached};
-use super::{balance, scan};
+use super::super::{enrol_through_proxy, request_payment, total_balance};
+use super::scan;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::tcp_proxy::Road;
-use hundi_testnet::harness::test_bank::{Counter, PHONE};
+use hundi_testnet::harness::test_bank::Counter;
 use hundi_testnet::harness::village::VillageBox;
 use serde_json::{Value, json};
 
@@ -70,14 +70,9 @@ fn voucher_spent_twice_pays_only_first_shop() {
         let (bank, driver) = (Counter::open().unwrap(), Driver::alone().unwrap());
         let mut home = street.at_box(|| VillageBox::start(&bank, BOXES[0], &[]));
         let roads = [0; 2].map(|_| Road::new(bank.people().unwrap()).unwrap());
-        let [shop, asha] = [("Ravi", &roads[0]), ("Asha", &roads[1])].map(|(name, road)| {
-            let phone = driver.open_by(PHONE, road).unwrap();
-            bank.invite(&phone, name).unwrap();
-            bank.join(&phone, |_| ()).unwrap();
-            wait_until_cached(&phone);
-            phone
-        });
-        let (before, name) = (balance(&bank, "Ravi"), home.name.clone());
+        let [shop, asha] = [("Ravi", &roads[0]), ("Asha", &roads[1])]
+            .map(|(name, road)| enrol_through_proxy(&bank, &driver, name, road));
+        let (before, name) = (total_balance(&bank, "Ravi"), home.name.clone());
         let use_box = |phone: &Window<'_>, road: &Road| {
             phone.answers("local-network", true).unwrap();
             phone.go(&format!("http://{}/?box={name}", road.to)).unwrap();
@@ -113,7 +108,8 @@ fn voucher_spent_twice_pays_only_first_shop() {
         roads[1].reopen();
         asha.sees("Somebody else has handed this voucher in first").unwrap();
         roads[0].reopen();
-        shop.until(|| Ok(balance(&bank, "Ravi") == before + 90_000), "nine vouchers").unwrap();
+        shop.until(|| Ok(total_balance(&bank, "Ravi") == before + 90_000), "nine vouchers")
+            .unwrap();
         let listed = "return import('/page/wallet.js').then((it) => it.wallet.fromAccount.filter((it) => it.voucher).length)";
         shop.until(|| Ok(shop.run(listed)? == 9), "the bank's list").unwrap();
         shop.press("today ₹900").unwrap();
