@@ -27,36 +27,10 @@
 //! - [`socket`]: a link over any ordered, framed connection. `hundi-transport-websocket` runs it on
 //!   WebSockets.
 //! - [`ble`]: the Bluetooth Low Energy protocol. `hundi-transport-ble` has the platform drivers.
-//! - [`memory`]: a deterministic simulated network, for tests.
 //! - [`code`]: one-way transfer by QR code or text.
 //! - [`container`]: one-way transfer by file.
 //!
 //! LAN and internet links are in `hundi-transport-libp2p`, to isolate its dependencies.
-//!
-//! Two simulated nodes open a link, exchange a message and close the link:
-//!
-//! ```
-//! use std::time::Duration;
-//!
-//! use hundi_transports::link::{CloseReason, LinkEvent, SendError};
-//! use hundi_transports::memory::{Conditions, Network};
-//!
-//! let at = Duration::from_secs;
-//! let mut network = Network::new(1, Conditions::default());
-//! let (asha, ravi) = (network.add_node(), network.add_node());
-//! let link = network.connect(at(0), asha, ravi)?;
-//! assert!(matches!(network.next_event(at(1), ravi), Some(LinkEvent::Up(_))));
-//!
-//! network.send(at(1), asha, link, b"hello")?;
-//! let message = LinkEvent::Message { link, bytes: b"hello".to_vec() };
-//! assert_eq!(network.next_event(at(2), ravi), Some(message));
-//!
-//! network.close(at(2), asha, link);
-//! let down = LinkEvent::Down { link, reason: CloseReason::ClosedThere };
-//! assert_eq!(network.next_event(at(3), ravi), Some(down));
-//! assert_eq!(network.send(at(3), ravi, link, b"late"), Err(SendError::NoLink));
-//! # Ok::<(), Box<dyn std::error::Error>>(())
-//! ```
 //!
 //! # Implementing a transport
 //!
@@ -90,61 +64,8 @@
 //! The suite checks ordering, size limits, back-pressure, closing, cut connections and corrupt
 //! input. Enable the `conformance` feature in your dev-dependencies, and implement
 //! [`link::Endpoint`] for your transport. Then implement `conformance::Rig`, which creates the
-//! endpoints, connects them and injects faults. This rig tests the simulated network:
-//!
-//! ```
-//! use std::collections::HashMap;
-//!
-//! use hundi_transports::conformance::{self, Rig};
-//! use hundi_transports::limits::MEMORY_WINDOW_BYTES;
-//! use hundi_transports::link::LinkId;
-//! use hundi_transports::memory::driver::{Driver, MemoryEndpoint};
-//! use hundi_transports::memory::{Conditions, Network, NodeId};
-//!
-//! struct MemoryRig {
-//!     driver: Driver,
-//!     links: HashMap<(usize, usize), LinkId>,
-//! }
-//!
-//! impl Rig for MemoryRig {
-//!     type End = MemoryEndpoint;
-//!
-//!     async fn new(count: usize) -> (Self, Vec<MemoryEndpoint>) {
-//!         let mut network = Network::new(7, Conditions::default());
-//!         let nodes: Vec<NodeId> = (0..count).map(|_| network.add_node()).collect();
-//!         let driver = Driver::new(network);
-//!         let ends = nodes.into_iter().map(|node| driver.endpoint(node)).collect();
-//!         (Self { driver, links: HashMap::new() }, ends)
-//!     }
-//!
-//!     async fn connect(&mut self, from: usize, to: usize) {
-//!         let link = self.driver.with(|net, now| net.connect(now, NodeId(from), NodeId(to)));
-//!         self.links.insert((from, to), link.expect("the nodes are in range"));
-//!     }
-//!
-//!     async fn cut(&mut self, from: usize, to: usize, after_bytes: usize) {
-//!         let link = self.links[&(from, to)];
-//!         self.driver.with(|net, now| net.cut(now, NodeId(to), link, after_bytes));
-//!     }
-//!
-//!     async fn garble(&mut self, from: usize, to: usize) {
-//!         let link = self.links[&(from, to)];
-//!         self.driver.with(|net, now| net.inject(now, NodeId(to), link, &[20, 0, 1, 2, 3]));
-//!     }
-//!
-//!     fn backlog_bytes_max() -> usize {
-//!         MEMORY_WINDOW_BYTES
-//!     }
-//! }
-//!
-//! #[tokio::main(flavor = "current_thread", start_paused = true)]
-//! async fn main() {
-//!     // Each check panics if the transport violates the contract.
-//!     conformance::both_ends_agree::<MemoryRig>().await;
-//!     conformance::a_cut_leaves_only_whole_messages::<MemoryRig>().await;
-//!     conformance::garbage_ends_the_link::<MemoryRig>().await;
-//! }
-//! ```
+//! endpoints, connects them and injects faults. `transports/websocket/tests/it/main.rs` has an
+//! example.
 //!
 //! In a test binary, `conformance_tests!(MyRig)` generates one test for each check. For a rig
 //! without real IO, `conformance_tests!(paused MyRig)` uses tokio's paused clock. For TCP
@@ -152,8 +73,7 @@
 //!
 //! # Features
 //!
-//! - `drivers` (default): container file IO and the tokio adapter for [`memory`]. Disable it for
-//!   browser builds.
+//! - `drivers` (default): container file IO. Disable it for browser builds.
 //! - `conformance`: the test suite that every link implementation must pass.
 //!
 //! # Entry points for fuzzing
@@ -179,7 +99,6 @@ pub mod container;
 pub mod frame;
 pub mod limits;
 pub mod link;
-pub mod memory;
 pub mod rate;
 pub mod signal;
 pub mod socket;

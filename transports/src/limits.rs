@@ -37,14 +37,6 @@ pub const REKEY_MESSAGES: u64 = 1 << 16;
 /// replaced. Far above any honest use, and safely below Noise's limit of 2^64 − 1.
 pub const CHANNEL_MESSAGES_MAX: u64 = 1 << 48;
 
-/// Send window of a simulated link, in unread bytes per direction. Fits four maximum-size messages,
-/// so that one can be written while others are in flight.
-pub const MEMORY_WINDOW_BYTES: usize = 4 * (FRAME_BYTES_MAX + FRAME_PREFIX_BYTES);
-
-/// Send window of a simulated link, in unread messages per direction. Bounds the overhead of many
-/// tiny messages, which the byte window would allow.
-pub const MEMORY_WINDOW_MESSAGES: usize = 256;
-
 /// Maximum size of an item in a container file, in bytes. Equals the message limit.
 pub const ITEM_BYTES_MAX: usize = MESSAGE_BYTES_MAX;
 
@@ -60,5 +52,4 @@ const _: () = assert!(FRAME_BYTES_MAX <= HANDSHAKE_BYTES_MAX);
 const _: () = assert!(HANDSHAKE_PAYLOAD_BYTES_MAX + 96 <= HANDSHAKE_BYTES_MAX);
 const _: () = assert!(HANDSHAKE_PAYLOAD_BYTES_MAX + 96 <= FRAME_BYTES_MAX);
 const _: () = assert!(REKEY_MESSAGES < CHANNEL_MESSAGES_MAX);
-const _: () = assert!(MEMORY_WINDOW_BYTES > FRAME_BYTES_MAX + FRAME_PREFIX_BYTES);
 const _: () = assert!(ITEM_BYTES_MAX < FILE_BYTES_MAX);

@@ -144,8 +144,7 @@ pub fn check_message(bytes: &[u8], bytes_max: usize) -> Result<(), SendError> {
 /// Async interface to one node's side of a transport: links are reported as events, and messages
 /// are sent by link id.
 ///
-/// The simulated network implements this trait, and the conformance suite tests every transport
-/// through it.
+/// The conformance suite tests every transport through it.
 pub trait Endpoint: Send {
     /// Queues a message, waiting while the link's send queue is full.
     ///

@@ -9,5 +9,3 @@ mod ble_scenarios;
 mod ble_simulator;
 mod ble_vectors;
 mod code_vectors;
-mod memory;
-mod memory_conformance;
