@@ -10,17 +10,9 @@ use hundi_ledger::record::item::Item;
 use hundi_ledger::record::network::{Definition, Network};
 use hundi_ledger::record::receipt::PayeeVerdict::{Accepted, RefusedDeclined};
 
-/// Sets up a payer with a grant of 100, and one payee.
-fn market() -> (World, Wallet, Log, Wallet) {
-    let mut world = World::new();
-    let (payer, log) = world.payer(1, 100);
-    let payee = world.enrol(customer(2), 2);
-    (world, payer, log, payee)
-}
-
 #[test]
 fn tampered_copies_are_rejected_without_affecting_genuine_entry() {
-    let (mut world, payer, mut log, payee) = market();
+    let (mut world, payer, mut log, payee) = market(100);
     let good = log.pay(&payer, &payee, 10);
     let events = world.events.len();
     let mut forged = good.item.clone();
@@ -46,24 +38,8 @@ fn tampered_copies_are_rejected_without_affecting_genuine_entry() {
 }
 
 #[test]
-fn forged_item_does_not_fail_rest_of_batch() {
-    let (mut world, payer, mut log, payee) = market();
-    let made: Vec<Made> = (0..5).map(|_| log.pay(&payer, &payee, 10)).collect();
-    let mut forged = made[2].item.clone();
-    forged[120] ^= 4;
-    let items: Vec<&[u8]> =
-        vec![&made[0].item, &forged, &made[1].item, &made[2].item, &made[3].item, &made[4].item];
-    let verdicts = world.submit(&items);
-    assert_eq!(verdicts[1], Verdict::Rejected(RejectReason::Signature));
-    let others = verdicts.iter().enumerate().filter(|(at, _)| *at != 1);
-    assert!(others.clone().all(|(_, verdict)| settled(verdict)));
-    assert_eq!(world.held(2), 50);
-    world.check();
-}
-
-#[test]
 fn entry_replayed_with_other_network_bank_or_kind_fails() {
-    let (mut world, payer, mut log, payee) = market();
+    let (mut world, payer, mut log, payee) = market(100);
     let elsewhere = {
         let definition = Definition { epoch_seconds: 61, ..network().definition().clone() };
         Network::new(definition).unwrap().id()
@@ -89,7 +65,7 @@ fn entry_replayed_with_other_network_bank_or_kind_fails() {
 
 #[test]
 fn resubmitted_or_resigned_entry_returns_recorded_outcome() {
-    let (mut world, payer, mut log, payee) = market();
+    let (mut world, payer, mut log, payee) = market(100);
     let made = log.pay(&payer, &payee, 10);
     assert_eq!(outcome_of(&world.submit_one(&made.item)), Some((Outcome::Settled, false, false)));
     let events = world.events.len();
@@ -117,11 +93,10 @@ fn resign(wallet: &Wallet, id: Hash) -> Signature {
 
 #[test]
 fn overspending_is_rejected_and_reused_range_proves_double_spend() {
-    let (mut world, payer, log, payee) = market();
+    let (mut world, payer, log, payee) = market(100);
     let mut honest = log.clone();
     let made: Vec<Made> = (0..3).map(|_| honest.pay(&payer, &payee, 10)).collect();
-    let items: Vec<&[u8]> = made.iter().map(|made| &made.item[..]).collect();
-    assert!(world.submit(&items).iter().all(settled));
+    assert!(world.submit_all(&made).iter().all(settled));
     // Over the limit: not a double spend, but no honest payee accepts it.
     let above = honest.clone().pay(&payer, &payee, 71);
     let verdict = world.submit_one(&above.item);
@@ -142,7 +117,7 @@ fn overspending_is_rejected_and_reused_range_proves_double_spend() {
 fn inconsistent_next_entry_is_detected_as_double_spend() {
     for (total, previous) in [(15, None), (5, None), (10, Some(Hash([5; 32])))] {
         for later_first in [false, true] {
-            let (mut world, payer, mut log, payee) = market();
+            let (mut world, payer, mut log, payee) = market(100);
             let before = log.pay(&payer, &payee, 10);
             log.total = total;
             log.previous = previous.or(log.previous);
@@ -160,7 +135,7 @@ fn inconsistent_next_entry_is_detected_as_double_spend() {
 
 #[test]
 fn missing_entry_does_not_delay_later_payments() {
-    let (mut world, payer, mut log, payee) = market();
+    let (mut world, payer, mut log, payee) = market(100);
     let first = log.pay(&payer, &payee, 10);
     let hidden = log.pay(&payer, &payee, 10);
     let third = log.pay(&payer, &payee, 10);
@@ -181,7 +156,7 @@ fn missing_entry_does_not_delay_later_payments() {
 #[test]
 fn overlapping_spending_across_log_gap_is_double_spend() {
     for later_first in [false, true] {
-        let (mut world, payer, log, payee) = market();
+        let (mut world, payer, log, payee) = market(100);
         let mut near = log.clone();
         near.pay(&payer, &payee, 10);
         let b = near.pay(&payer, &payee, 10);
@@ -199,7 +174,7 @@ fn overlapping_spending_across_log_gap_is_double_spend() {
 
 #[test]
 fn link_to_withheld_conflicting_entry_proves_double_spend() {
-    let (mut world, payer, log, payee) = market();
+    let (mut world, payer, log, payee) = market(100);
     let mut one = log.clone();
     let first = one.pay(&payer, &payee, 10);
     let mut other = log.clone();
@@ -219,7 +194,7 @@ fn link_to_withheld_conflicting_entry_proves_double_spend() {
 
 #[test]
 fn payment_after_closing_grant_is_double_spend() {
-    let (mut world, payer, mut log, payee) = market();
+    let (mut world, payer, mut log, payee) = market(100);
     let paid = log.pay(&payer, &payee, 10);
     let close = log.close(&payer);
     let mut after = log.clone();
@@ -237,7 +212,7 @@ fn payment_after_closing_grant_is_double_spend() {
 
 #[test]
 fn reverting_to_older_grant_is_double_spend() {
-    let (mut world, payer, mut log, payee) = market();
+    let (mut world, payer, mut log, payee) = market(100);
     world.fund(customer(1), 50);
     let second = world.grant(&payer, 50, 0);
     let old = log.clone();
@@ -256,7 +231,7 @@ fn reverting_to_older_grant_is_double_spend() {
 
 #[test]
 fn document_and_payment_may_share_sequence_number() {
-    let (mut world, payer, mut log, payee) = market();
+    let (mut world, payer, mut log, payee) = market(100);
     let document = log.clone().write(&payer, Kind::DOCUMENT, 0, None, None, None);
     let paid = log.pay(&payer, &payee, 10);
     assert!(world.submit(&[&document.item, &paid.item]).iter().all(settled));
@@ -267,7 +242,7 @@ fn document_and_payment_may_share_sequence_number() {
 
 #[test]
 fn same_key_at_two_banks_has_independent_logs() {
-    let (mut world, payer, mut log, payee) = market();
+    let (mut world, payer, mut log, payee) = market(100);
     let twin = Wallet::new(OTHER, payer.customer, 1);
     assert_eq!(twin.author.key, payer.author.key);
     let elsewhere = Log::new(1).pay(&twin, &payee, 77);
@@ -318,7 +293,7 @@ fn enrolment_rejects_invalid_and_small_order_keys() {
 #[test]
 fn undecryptable_payment_settles_once_receipt_supplies_key() {
     for receipt_first in [false, true] {
-        let (mut world, payer, mut log, payee) = market();
+        let (mut world, payer, mut log, payee) = market(100);
         let stranger = world.enrol(customer(3), 3);
         let made = log.pay_unopenable(&payer, &payee, 10);
         let disclosure = receipt(&payee, &made, Accepted, 0);
@@ -349,7 +324,7 @@ fn undecryptable_payment_settles_once_receipt_supplies_key() {
 
 #[test]
 fn undecryptable_payment_is_rejected_after_grace_period() {
-    let (mut world, payer, mut log, payee) = market();
+    let (mut world, payer, mut log, payee) = market(100);
     let made = log.pay_unopenable(&payer, &payee, 10);
     world.submit_one(&made.item);
     world.tick_at(CLAIM_UNTIL);
@@ -364,7 +339,7 @@ fn undecryptable_payment_is_rejected_after_grace_period() {
 
 #[test]
 fn payment_that_arrives_with_its_refusal_is_answered_as_returned() {
-    let (mut world, payer, mut log, payee) = market();
+    let (mut world, payer, mut log, payee) = market(100);
     let made = log.pay(&payer, &payee, 10);
     let verdicts = world.submit(&[&made.item, &receipt(&payee, &made, RefusedDeclined, 0)]);
     let is_returned = matches!(verdicts[0], Verdict::Decided { outcome: Outcome::Returned, .. });
@@ -374,7 +349,7 @@ fn payment_that_arrives_with_its_refusal_is_answered_as_returned() {
 #[test]
 fn payee_refusal_overrides_acceptance_in_any_order() {
     for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
-        let (mut world, payer, mut log, payee) = market();
+        let (mut world, payer, mut log, payee) = market(100);
         let made = log.pay(&payer, &payee, 10);
         let items = [
             made.item.clone(),
@@ -400,7 +375,7 @@ fn payee_refusal_overrides_acceptance_in_any_order() {
 
 #[test]
 fn refused_payment_is_returned_once_payee_has_funds() {
-    let (mut world, payer, mut log, payee) = market();
+    let (mut world, payer, mut log, payee) = market(100);
     let made = log.pay(&payer, &payee, 10);
     world.submit_one(&made.item);
     let withdraw = hundi_journal::input::OperationKind::Withdraw(customer(2));
@@ -417,7 +392,7 @@ fn refused_payment_is_returned_once_payee_has_funds() {
 
 #[test]
 fn claim_deadline_uses_bank_clock_and_late_payment_settles_once() {
-    let (mut world, payer, mut log, payee) = market();
+    let (mut world, payer, mut log, payee) = market(100);
     let in_time = log.pay(&payer, &payee, 10);
     let late = log.pay(&payer, &payee, 10);
     world.now = CLAIM_UNTIL - 1;
@@ -434,7 +409,7 @@ fn claim_deadline_uses_bank_clock_and_late_payment_settles_once() {
 
 #[test]
 fn item_with_unknown_author_grant_or_entry_is_deferred() {
-    let (mut world, payer, log, payee) = market();
+    let (mut world, payer, log, payee) = market(100);
     let stranger = Wallet::new(BANK, customer(8), 8);
     let made = Log::new(1).pay(&stranger, &payee, 10);
     assert_eq!(world.submit_one(&made.item), Verdict::Later(RetryReason::AuthorUnknown));
@@ -452,7 +427,7 @@ fn item_with_unknown_author_grant_or_entry_is_deferred() {
 
 #[test]
 fn unknown_entry_kind_is_rejected_only_if_it_spends() {
-    let (mut world, payer, mut log, _) = market();
+    let (mut world, payer, mut log, _) = market(100);
     let spends = log.write(&payer, Kind(40), 10, None, None, None);
     let speaks = log.write(&payer, Kind(41), 0, None, None, None);
     let verdicts = world.submit(&[&spends.item, &speaks.item]);
@@ -466,7 +441,7 @@ fn frozen_payers_payment_settles_unless_payee_knew_of_freeze() {
     // In one batch, receipts are processed first. Submitted singly, the payment is posted before
     // its receipt arrives.
     for (at_once, outcome) in [(4, Outcome::RejectedFrozen), (1, Outcome::Returned)] {
-        let (mut world, payer, mut log, payee) = market();
+        let (mut world, payer, mut log, payee) = market(100);
         let unaware = log.pay(&payer, &payee, 10);
         let aware = log.pay(&payer, &payee, 20);
         let reason = hundi_ledger::record::freeze::FreezeReason::Lost;
@@ -515,7 +490,7 @@ fn double_spent_bearer_grant_pays_first_recorded_payment() {
 
 #[test]
 fn double_spend_proof_freezes_payer_before_entries_arrive() {
-    let (mut world, payer, log, payee) = market();
+    let (mut world, payer, log, payee) = market(100);
     let other = world.enrol(customer(3), 3);
     let mut one = log.clone();
     let below = one.pay(&payer, &payee, 30);

@@ -14,20 +14,13 @@ fn free(log: &mut Log, wallet: &Wallet) -> Made {
     log.write(wallet, Kind::GRANT_REQUEST, 0, None, None, None)
 }
 
-fn submit(world: &mut World, made: &[Made]) {
-    let items: Vec<&[u8]> = made.iter().map(|made| &made.item[..]).collect();
-    world.submit(&items);
-}
-
 #[test]
 fn checkpoints_list_payment_until_claim_period_ends() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 100);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(100);
     let paid = log.pay(&payer, &payee, 10);
     let others: Vec<Made> = (0..100).map(|_| free(&mut log, &payer)).collect();
-    submit(&mut world, std::slice::from_ref(&paid));
-    submit(&mut world, &others);
+    world.submit_all(std::slice::from_ref(&paid));
+    world.submit_all(&others);
     let checkpoint = world.checkpoint(&payer).unwrap();
     assert!(checkpoint.is_complete());
     assert_eq!(checkpoint.outcome(0, &paid.id), Some(Outcome::Settled));
@@ -43,20 +36,18 @@ fn checkpoints_list_payment_until_claim_period_ends() {
 
 #[test]
 fn full_checkpoint_throttles_payer_until_claim_period_ends() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 1_000);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(1_000);
     world.fund(customer(1), 100);
     let room = NAMES_MAX - CARRY_WINDOW as usize;
     let mut left = room;
     while left > 0 {
         let made: Vec<Made> = (0..left.min(56)).map(|_| log.pay(&payer, &payee, 1)).collect();
-        submit(&mut world, &made);
+        world.submit_all(&made);
         left -= made.len();
     }
     let last = world.checkpoint(&payer).unwrap();
     assert_eq!((last.names.len(), last.carry_to), (room, last.undecided_from() + 63));
-    submit(&mut world, &[log.pay(&payer, &payee, 1)]);
+    world.submit_all(&[log.pay(&payer, &payee, 1)]);
     let crowded = world.checkpoint(&payer).unwrap();
     assert_eq!((crowded.names.len(), crowded.carry_to), (room + 1, last.carry_to));
     let input =
@@ -66,7 +57,7 @@ fn full_checkpoint_throttles_payer_until_claim_period_ends() {
     assert_eq!(world.handle(input()).unwrap_err(), refused);
     // Every payment that a payee may already have accepted is settled and listed.
     let accepted: Vec<Made> = (0..63).map(|_| log.pay(&payer, &payee, 1)).collect();
-    submit(&mut world, &accepted);
+    world.submit_all(&accepted);
     let full = world.checkpoint(&payer).unwrap();
     assert!(full.is_complete() && full.names.len() == NAMES_MAX);
     assert_eq!(full.undecided_from(), full.carry_to + 1);
@@ -81,13 +72,10 @@ fn full_checkpoint_throttles_payer_until_claim_period_ends() {
 #[test]
 #[ignore = "long: thousands of payments"]
 fn thousands_of_directly_submitted_payments_settle_with_bounded_memory() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 2_500);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(2_500);
     for _ in 0..50 {
         let made: Vec<Made> = (0..50).map(|_| log.pay(&payer, &payee, 1)).collect();
-        let items: Vec<&[u8]> = made.iter().map(|made| &made.item[..]).collect();
-        assert!(world.submit(&items).iter().all(settled));
+        assert!(world.submit_all(&made).iter().all(settled));
     }
     assert_eq!(world.held(2), 2_500);
     let told = world.checkpoint(&payer).unwrap();
@@ -108,12 +96,10 @@ fn thousands_of_directly_submitted_payments_settle_with_bounded_memory() {
 #[test]
 fn checkpoint_reports_closed_or_superseded_grant_as_fully_spent() {
     for closes in [true, false] {
-        let mut world = World::new();
-        let (payer, mut log) = world.payer(1, 100);
-        let payee = world.enrol(customer(2), 2);
+        let (mut world, payer, mut log, payee) = market(100);
         world.fund(customer(1), 50);
         let next = world.grant(&payer, 50, 0);
-        submit(&mut world, &[log.pay(&payer, &payee, 30)]);
+        world.submit_all(&[log.pay(&payer, &payee, 30)]);
         let total = |world: &World, serial| {
             world.checkpoint(&payer).unwrap().live(serial).unwrap().total.minor()
         };
@@ -124,7 +110,7 @@ fn checkpoint_reports_closed_or_superseded_grant_as_fully_spent() {
             (log.serial, log.total) = (next, 0);
             free(&mut log, &payer)
         };
-        submit(&mut world, &[end]);
+        world.submit_all(&[end]);
         assert_eq!((total(&world, Serial(1)), total(&world, next)), (100, 0));
         world.check();
     }
@@ -133,13 +119,11 @@ fn checkpoint_reports_closed_or_superseded_grant_as_fully_spent() {
 /// A gap in the log before a grant-closing entry may hide a payment that a payee still holds.
 #[test]
 fn closing_grant_releases_funds_only_after_earlier_entries_arrive() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 100);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(100);
     let withheld = log.pay(&payer, &payee, 30);
-    submit(&mut world, &[log.close(&payer)]);
+    world.submit_all(&[log.close(&payer)]);
     assert_eq!((world.held(1), world.balance_reserve(&payer, 1)), (0, 100));
-    submit(&mut world, &[withheld]);
+    world.submit_all(&[withheld]);
     assert_eq!((world.held(1), world.held(2), world.balance_reserve(&payer, 1)), (70, 30, 0));
     world.check();
 }
@@ -158,14 +142,14 @@ fn superseded_expired_grants_do_not_count_towards_grant_limit() {
     let too_many = Err(HandleError::IssueGrant(IssueGrantError::TooMany));
     assert_eq!(issue(&mut world), too_many);
     let mut log = Log::new(serials[GRANTS_PER_AUTHOR_MAX - 1].0);
-    submit(&mut world, &[free(&mut log, &payer)]);
+    world.submit_all(&[free(&mut log, &payer)]);
     assert_eq!(issue(&mut world), too_many, "payees accept under all of them for a day");
     world.now += 2 * DAY;
     for _ in 1..GRANTS_PER_AUTHOR_MAX {
         issue(&mut world).unwrap();
     }
     assert_eq!(issue(&mut world), too_many);
-    submit(&mut world, &[free(&mut log, &payer)]);
+    world.submit_all(&[free(&mut log, &payer)]);
     let live = world.checkpoint(&payer).unwrap().live;
     assert_eq!(live.len(), LIVE_SERIALS_MAX);
     let last = *world.bank.authors()[&payer.key()].grants.keys().next_back().unwrap();

@@ -152,8 +152,7 @@ fn incoming_settlement_is_idempotent_and_cannot_exceed_debt() {
 fn many_interbank_payments_split_into_ordered_batches() {
     let (mut world, payer, mut log, mut other, payee) = two_banks();
     let made: Vec<Made> = (0..201).map(|_| log.pay(&payer, &payee, 1)).collect();
-    let items: Vec<&[u8]> = made.iter().map(|made| &made.item[..]).collect();
-    assert!(world.submit(&items).iter().all(settled));
+    assert!(world.submit_all(&made).iter().all(settled));
     let clearings = give(&mut world);
     assert_eq!(clearings.len(), 2);
     let too_early = other.take(&clearings[1]);

@@ -3,7 +3,7 @@
 use crate::world::*;
 use hundi_journal::account::{Account, Party};
 use hundi_journal::audit::{Finding, audit};
-use hundi_journal::bank::{Bank, Profile};
+use hundi_journal::bank::Bank;
 use hundi_journal::debt::{Decision, HoldReason, LATE_SECONDS, UnpaidEntry};
 use hundi_journal::input::{GrantTerms, Input, Operation, OperationKind};
 use hundi_journal::output::{RetryReason, Verdict};
@@ -341,8 +341,7 @@ pub fn assert_rebuilds(world: &World, made: &[Made], backups: Vec<usize>) {
     };
     for known in backups {
         let mut events = world.events[..known].to_vec();
-        let mut bank = Bank::new(network(), BANK, Profile::default()).unwrap();
-        events.iter().for_each(|event| bank.apply(event).unwrap());
+        let mut bank = replay(&events);
         for entropy in [[1; 32], [2; 32]] {
             let files = (&accounts, &records[..]);
             let rebuilt = bank.rebuild_with(world.now, entropy, &items, files, &world.keys);

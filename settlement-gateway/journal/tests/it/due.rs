@@ -3,7 +3,7 @@
 
 use crate::signed::rogue;
 use crate::world::*;
-use hundi_journal::bank::{Bank, Profile};
+use hundi_journal::bank::Bank;
 use hundi_journal::checkpoint::{Draft, SignedDraft};
 use hundi_journal::event::{Change, Event};
 use hundi_journal::input::{GrantTerms, Input};
@@ -42,9 +42,7 @@ fn checkpoints(outputs: &Outputs) -> Vec<Checkpoint> {
 
 #[test]
 fn stale_checkpoint_draft_is_not_recorded() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 100);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(100);
     world.fund(customer(1), 50);
     let (first, second) = (log.pay(&payer, &payee, 10), log.pay(&payer, &payee, 10));
     let mut decided = world.bank.clone();
@@ -77,9 +75,7 @@ fn stale_checkpoint_draft_is_not_recorded() {
 
 #[test]
 fn halted_bank_defers_due_checkpoints_until_resumed() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 100);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(100);
     let (first, second) = (log.pay(&payer, &payee, 10), log.pay(&payer, &payee, 10));
     world.submit_one(&first.item);
     let evidence = rogue(&world, &payer, 7);
@@ -104,15 +100,12 @@ fn halted_bank_defers_due_checkpoints_until_resumed() {
 
 #[test]
 fn due_checkpoint_is_still_signed_after_crash() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 100);
-    let payee = world.enrol(customer(2), 2);
+    let (world, payer, mut log, payee) = market(100);
     let made = log.pay(&payer, &payee, 10);
     let mut bank = world.bank.clone();
     let decided = decide(&world, &mut bank, submission(&[&made]));
     let stored: Vec<Event> = world.events.iter().chain(&decided).cloned().collect();
-    let mut replayed = Bank::new(network(), BANK, Profile::default()).unwrap();
-    stored.iter().for_each(|event| replayed.apply(event).unwrap());
+    let mut replayed = replay(&stored);
     assert_eq!(replayed.snapshot(), bank.snapshot());
     let told = replayed.sign_checkpoints(world.now + 9, ENTROPY, &world.keys);
     assert_eq!(checkpoints(&told)[0].frontier.unwrap().hash, made.id);

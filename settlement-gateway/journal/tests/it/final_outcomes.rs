@@ -111,8 +111,7 @@ fn resuming_rejects_a_contested_sale_that_a_checkpoint_shows_as_rejected() {
 /// The refusal is lost, and the payment is next in the log once its predecessor has settled again.
 #[test]
 fn refused_payment_stays_rejected_after_the_lost_settlements_are_back() {
-    let mut lost = World::new();
-    let ((payer, mut log), shop) = (lost.payer(1, 100), lost.enrol(customer(2), 2));
+    let (mut lost, payer, mut log, shop) = market(100);
     let backup = lost.events.clone();
     let [first, refused, last] = [10, 20, 30].map(|minor| log.pay(&payer, &shop, minor));
     lost.submit_one(&receipt(&shop, &refused, RefusedDeclined, 0));
@@ -128,8 +127,7 @@ fn refused_payment_stays_rejected_after_the_lost_settlements_are_back() {
 /// The grant has ended, so no checkpoint shows an amount to set aside.
 #[test]
 fn settled_and_returned_payments_keep_their_outcomes_after_their_grant_has_ended() {
-    let mut lost = World::new();
-    let ((payer, mut log), shop) = (lost.payer(1, 100), lost.enrol(customer(2), 2));
+    let (mut lost, payer, mut log, shop) = market(100);
     let backup = lost.events.clone();
     let [settled, returned] = [10, 20].map(|minor| log.pay(&payer, &shop, minor));
     lost.tick_at(CLAIM_UNTIL);
@@ -178,8 +176,7 @@ fn rebuild_lets_a_late_refund_wait_for_its_original() {
 /// The bank has only deferred the payment, until its payee discloses the key.
 #[test]
 fn rebuild_lets_a_late_payment_wait_for_its_key() {
-    let mut lost = World::new();
-    let ((payer, mut log), shop) = (lost.payer(1, 100), lost.enrol(customer(2), 2));
+    let (mut lost, payer, mut log, shop) = market(100);
     let sale = log.pay_unopenable(&payer, &shop, 30);
     lost.tick_at(CLAIM_UNTIL + 30 * DAY);
     let mut world = restore(&lost.events, lost.now);

@@ -10,9 +10,7 @@ use hundi_ledger::record::receipt::PayeeVerdict::RefusedDeclined;
 /// Sets up a payer that made ten payments of 5, of which only the fourth arrived. At `back`, it
 /// gets grants 2 and 3, and asks for another.
 fn returned(back: u64) -> (World, Wallet, Log, Vec<Made>) {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 100);
-    let shop = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, shop) = market(100);
     let made: Vec<Made> = (0..10).map(|_| log.pay(&payer, &shop, 5)).collect();
     world.submit_one(&made[3].item);
     world.fund(customer(1), 1_000);

@@ -1,5 +1,6 @@
 //! Tests of where the money goes when payees refuse or forfeit payments after a double spend.
 
+use crate::loss::village;
 use crate::world::*;
 use hundi_journal::account::Account;
 use hundi_journal::bank::Profile;
@@ -7,18 +8,6 @@ use hundi_journal::input::{Input, OperationKind};
 use hundi_ledger::id::Serial;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::receipt::PayeeVerdict::{Accepted, RefusedContradiction};
-
-/// Sets up three payees, a payer with a grant of `limit` and a double-spend `guarantee`, and 1,000
-/// to back guarantees.
-fn village(limit: u64, guarantee: u64) -> (World, Wallet, Log, Vec<Wallet>) {
-    let mut world = World::with_profile(Profile { guarantee_per_payee_percent: 100 });
-    world.operate(OperationKind::Provision, 1_000).unwrap();
-    let payer = world.enrol(customer(1), 1);
-    world.fund(customer(1), limit);
-    world.grant(&payer, limit, guarantee);
-    let payees = (2..5).map(|n| world.enrol(customer(n), n)).collect();
-    (world, payer, Log::new(1), payees)
-}
 
 fn close(world: &mut World, payer: &Wallet, denied: &[&Made]) {
     let denied = denied.iter().map(|made| made.id).collect();

@@ -11,12 +11,9 @@ use hundi_ledger::record::receipt::PayeeVerdict::{self, Accepted, RefusedDecline
 
 #[test]
 fn pending_undecryptable_payments_are_limited_per_author() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 10_000);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(10_000);
     let made: Vec<Made> = (0..257).map(|_| log.pay_unopenable(&payer, &payee, 1)).collect();
-    let items: Vec<&[u8]> = made.iter().map(|made| &made.item[..]).collect();
-    let verdicts = world.submit(&items);
+    let verdicts = world.submit_all(&made);
     assert!(verdicts[..256].iter().all(|verdict| matches!(verdict, Verdict::Held { .. })));
     assert_eq!(verdicts[256], Verdict::Later(RetryReason::Capacity { proof: None }));
     assert!(settled(&world.submit_one(&log.pay(&payer, &payee, 1).item)), "what opens is taken");
@@ -28,9 +25,7 @@ fn pending_undecryptable_payments_are_limited_per_author() {
 
 #[test]
 fn double_spend_after_deadline_does_not_harm_timely_payee() {
-    let mut world = World::new();
-    let (payer, log) = world.payer(1, 100);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, log, payee) = market(100);
     let made = log.clone().pay_unopenable(&payer, &payee, 60);
     let late = log.clone().pay(&payer, &payer, 70);
     world.submit_one(&made.item);
@@ -47,9 +42,7 @@ fn double_spend_after_deadline_does_not_harm_timely_payee() {
 
 #[test]
 fn duplicate_entry_in_one_batch_settles_once() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 100);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(100);
     let made = log.pay(&payer, &payee, 10);
     let mut forged = made.item.clone();
     forged[99] ^= 2;
@@ -82,9 +75,7 @@ fn key_agreement_is_computed_once_per_author() {
 /// A cached shared secret must not be used after the bank's decryption key is removed.
 #[test]
 fn removed_bank_key_no_longer_decrypts_entries() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 100);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(100);
     assert!(settled(&world.submit_one(&log.pay(&payer, &payee, 1).item)));
     let sealing = core::mem::take(&mut world.keys.sealing);
     let verdict = world.submit_one(&log.pay(&payer, &payee, 1).item);
@@ -124,9 +115,7 @@ fn entries_stored_after_log_gap_are_limited() {
 /// them.
 #[test]
 fn receipts_beyond_limit_are_recorded_only_if_outcome_changes() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 100);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(100);
     let (first, second) = (log.pay(&payer, &payee, 10), log.pay(&payer, &payee, 20));
     assert!(world.submit(&[&first.item, &second.item]).iter().all(settled));
     (0..12).for_each(|_| drop(world.handle(Input::Bulletin).unwrap()));
@@ -166,8 +155,7 @@ fn receipts_beyond_limit_are_recorded_only_if_outcome_changes() {
 /// The bank's clock jumps nine days ahead and is then corrected.
 #[test]
 fn forward_clock_jump_does_not_expire_unsubmitted_payments() {
-    let mut world = World::new();
-    let ((payer, mut log), payee) = (world.payer(1, 100), world.enrol(customer(2), 2));
+    let (mut world, payer, mut log, payee) = market(100);
     let made = [log.pay(&payer, &payee, 10), log.pay(&payer, &payee, 20)];
     world.handle(Input::Bulletin).unwrap();
     world.now = START + 9 * DAY;

@@ -2,6 +2,7 @@
 //! reordered and duplicated. Each step is audited (invariants I3, I4, I5) and replayed. At the end,
 //! no honest payee has lost money (I2).
 
+use crate::shuffle::runner;
 use crate::tally::Beside;
 use crate::world::*;
 use hundi_journal::account::{Account, CustomerId};
@@ -522,12 +523,9 @@ const WANTED: &str = "Settled, Contested, Returned, RejectedUncovered, RejectedF
 #[test]
 #[ignore = "long: thousands of random runs"]
 fn random_runs_keep_invariants_and_cover_every_scenario() {
-    let config = Config { cases: 160, failure_persistence: None, ..Config::default() };
-    let rng = TestRng::deterministic_rng(RngAlgorithm::ChaCha);
-    let mut runner = TestRunner::new_with_rng(config, rng);
     let reached = RefCell::new(Reached::new());
     let action = any::<Action>();
-    let result = runner.run(&prop::collection::vec(action, 40..140), |actions| {
+    let result = runner(160).run(&prop::collection::vec(action, 40..140), |actions| {
         let mut reached = reached.borrow_mut();
         let mut run = Run::new();
         if actions.len().is_multiple_of(2) {

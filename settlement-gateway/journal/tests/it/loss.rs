@@ -18,7 +18,7 @@ use hundi_ledger::record::receipt::PayeeVerdict::{
 
 /// Sets up three payees, a payer with a grant of `limit` and a double-spend `guarantee`, and 1,000
 /// to back guarantees.
-fn village(limit: u64, guarantee: u64) -> (World, Wallet, Log, Vec<Wallet>) {
+pub fn village(limit: u64, guarantee: u64) -> (World, Wallet, Log, Vec<Wallet>) {
     let mut world = World::with_profile(Profile { guarantee_per_payee_percent: 100 });
     world.operate(OperationKind::Provision, 1_000).unwrap();
     let payer = world.enrol(customer(1), 1);
@@ -316,8 +316,7 @@ fn double_spend_flood_is_limited_and_earlier_payment_settles() {
     let below = log.pay(&payer, &payees[0], 10);
     let flood: Vec<Made> =
         (1..1_100).map(|spend| log.clone().pay(&payer, &payees[1], spend)).collect();
-    let items: Vec<&[u8]> = flood.iter().map(|made| &made.item[..]).collect();
-    let verdicts = world.submit(&items);
+    let verdicts = world.submit_all(&flood);
     let refused = verdicts.iter().filter(|verdict| matches!(verdict, Verdict::Later(_))).count();
     assert!(refused >= 50, "{refused}");
     assert!(settled(&world.submit_one(&below.item)));
@@ -341,8 +340,7 @@ fn flood_of_conflicting_zero_amount_entries_is_limited() {
         log.write(&payer, Kind(41), 0, None, None, None)
     });
     let flood: Vec<Made> = flood.collect();
-    let items: Vec<&[u8]> = flood.iter().map(|made| &made.item[..]).collect();
-    let verdicts = world.submit(&items);
+    let verdicts = world.submit_all(&flood);
     let refused = verdicts.iter().filter(|verdict| matches!(verdict, Verdict::Later(_))).count();
     assert!(refused >= 150, "{refused}");
     assert!(settled(&world.submit_one(&below.item)), "its payee is paid all the same");

@@ -61,8 +61,7 @@ fn name_again(world: &mut World, told: &NoticeDelivery) {
 
 #[test]
 fn payee_receives_grants_checkpoint_and_entry_once_in_order() {
-    let mut world = World::new();
-    let ((payer, mut log), payee) = (world.payer(1, 1_000), world.enrol(customer(2), 2));
+    let (mut world, payer, mut log, payee) = market(1_000);
     let other = world.enrol(customer(3), 3);
     let mut cursor = Cursor { told: world.bank.events(), ..Cursor::default() };
     let made = log.pay(&payer, &payee, 100);
@@ -93,8 +92,7 @@ fn payee_receives_grants_checkpoint_and_entry_once_in_order() {
 
 #[test]
 fn notification_omits_entry_that_payee_already_has() {
-    let mut world = World::new();
-    let ((payer, mut log), payee) = (world.payer(1, 1_000), world.enrol(customer(2), 2));
+    let (mut world, payer, mut log, payee) = market(1_000);
     let made = log.pay(&payer, &payee, 100);
     world.submit(&[&made.item, &receipt(&payee, &made, PayeeVerdict::Accepted, 0)]);
     let told = tell(&world, &next(&world, &payee, &Cursor::default()));
@@ -104,8 +102,7 @@ fn notification_omits_entry_that_payee_already_has() {
 
 #[test]
 fn payee_is_notified_of_rejection_with_reason() {
-    let mut world = World::new();
-    let ((payer, mut log), payee) = (world.payer(1, 1_000), world.enrol(customer(2), 2));
+    let (mut world, payer, mut log, payee) = market(1_000);
     let above = log.clone().pay(&payer, &payee, 1_001);
     let late = log.pay(&payer, &payee, 100);
     let mut cursor = Cursor { told: world.bank.events(), ..Cursor::default() };
@@ -124,8 +121,7 @@ fn payee_is_notified_of_rejection_with_reason() {
 
 #[test]
 fn payee_is_notified_of_contested_and_final_outcomes() {
-    let mut world = World::new();
-    let ((payer, log), payee) = (world.payer(1, 1_000), world.enrol(customer(2), 2));
+    let (mut world, payer, log, payee) = market(1_000);
     let first = world.enrol(customer(3), 3);
     let mut cursor = Cursor { told: world.bank.events(), ..Cursor::default() };
     let (paid, not) = (log.clone().pay(&payer, &first, 900), log.clone().pay(&payer, &payee, 800));
@@ -146,8 +142,7 @@ fn payee_is_notified_of_contested_and_final_outcomes() {
 
 #[test]
 fn reissued_checkpoint_lists_old_payment_and_neighbouring_entries() {
-    let mut world = World::new();
-    let ((payer, mut log), payee) = (world.payer(1, 1_000), world.enrol(customer(2), 2));
+    let (mut world, payer, mut log, payee) = market(1_000);
     let other = world.enrol(customer(3), 3);
     let made: Vec<Made> =
         (0..200).map(|at| log.pay(&payer, if at % 50 == 7 { &payee } else { &other }, 1)).collect();
@@ -181,8 +176,7 @@ fn reissued_checkpoint_lists_old_payment_and_neighbouring_entries() {
 
 #[test]
 fn occasional_payee_of_busy_payer_receives_every_notification() {
-    let mut world = World::new();
-    let ((payer, mut log), payee) = (world.payer(1, 1_000), world.enrol(customer(2), 2));
+    let (mut world, payer, mut log, payee) = market(1_000);
     let other = world.enrol(customer(3), 3);
     // Spread the payee's payments over more blocks of sequence numbers than one checkpoint can
     // list.
@@ -207,8 +201,7 @@ fn occasional_payee_of_busy_payer_receives_every_notification() {
 
 #[test]
 fn payment_awaiting_checkpoint_does_not_block_other_notifications() {
-    let mut world = World::new();
-    let ((payer, mut log), payee) = (world.payer(1, 1_000), world.enrol(customer(2), 2));
+    let (mut world, payer, mut log, payee) = market(1_000);
     let (second, mut other) = world.payer(3, 1_000);
     let mut cursor = Cursor { told: world.bank.events(), ..Cursor::default() };
     let made = [log.pay(&payer, &payee, 1), other.pay(&second, &payee, 2)];
@@ -239,8 +232,7 @@ fn payment_awaiting_checkpoint_does_not_block_other_notifications() {
 /// a new one.
 #[test]
 fn checkpoint_is_reissued_for_payments_omitted_by_older_release() {
-    let mut world = World::new();
-    let ((payer, mut log), payee) = (world.payer(1, 1_000), world.enrol(customer(2), 2));
+    let (mut world, payer, mut log, payee) = market(1_000);
     let made: Vec<Made> = (0..100).map(|_| log.pay(&payer, &payee, 1)).collect();
     world.submit(&made.iter().map(|made| &made.item[..]).collect::<Vec<_>>());
     let mut earlier = world.checkpoint(&payer).unwrap();
@@ -307,8 +299,7 @@ fn lost_or_unenrolled_key_gets_no_notifications() {
 
 #[test]
 fn many_payments_are_notified_in_several_batches() {
-    let mut world = World::new();
-    let ((payer, mut log), payee) = (world.payer(1, 1_000), world.enrol(customer(2), 2));
+    let (mut world, payer, mut log, payee) = market(1_000);
     let made: Vec<Made> = (0..300).map(|_| log.pay(&payer, &payee, 1)).collect();
     for made in made.chunks(60) {
         world.submit(&made.iter().map(|made| &made.item[..]).collect::<Vec<_>>());

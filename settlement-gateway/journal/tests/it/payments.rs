@@ -61,9 +61,7 @@ impl Archive for OldIndex {
 
 #[test]
 fn transfers_are_found_without_reading_sales_unless_the_index_predates_them() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 100);
-    let shop = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, shop) = market(100);
     for _ in 0..20 {
         world.fund(customer(2), 5);
         world.submit_one(&log.pay(&payer, &shop, 1).item);

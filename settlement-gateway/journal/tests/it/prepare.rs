@@ -213,9 +213,7 @@ fn due(bank: &Bank, submissions: &mut [&mut Submission], threads: usize) -> Vec<
 
 #[test]
 fn recorded_and_duplicate_items_skip_signature_verification() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 1_000);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(1_000);
     let made: Vec<Made> = (0..70).map(|_| log.pay(&payer, &payee, 1)).collect();
     let accepted = receipt(&payee, &made[0], Accepted, 0);
     let items: Vec<Vec<u8>> = made.iter().map(|it| it.item.clone()).chain([accepted]).collect();
@@ -250,9 +248,7 @@ impl Archive for Counted {
 /// settles.
 #[test]
 fn archive_is_queried_once_per_duplicated_entry() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 1_000);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(1_000);
     let made: Vec<Made> = (0..20).map(|_| log.pay(&payer, &payee, 1)).collect();
     let once: Vec<Vec<u8>> = made.iter().map(|made| made.item.clone()).collect();
     world.handle(Input::Submit { items: once.clone() }).unwrap();
@@ -284,9 +280,7 @@ fn archive_is_queried_once_per_duplicated_entry() {
 /// A body decrypted with keys that differ from the current state's is decrypted again.
 #[test]
 fn decryption_with_stale_keys_is_not_reused() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 100);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(100);
     let items = [log.pay(&payer, &payee, 10).item];
     // Create a second bank, in which the same author has a different encryption key.
     let mut other = World::new();

@@ -2,6 +2,7 @@
 //! record's version number.
 
 use crate::laws::{Action, Reached, Run};
+use crate::shuffle::runner;
 use crate::world::*;
 use hundi_journal::account::Account;
 use hundi_journal::audit;
@@ -22,7 +23,6 @@ use hundi_ledger::record::freeze::FreezeReason;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::receipt::PayeeVerdict::{Accepted, RefusedDeclined};
 use proptest::prelude::*;
-use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A small bank whose journal will be lost, and all items that other nodes hold.
@@ -159,9 +159,7 @@ fn rebuild(kept: &[Vec<u8>], accounts: &Accounts, now: u64) -> (Bank, Rebuilt) {
 
 /// Rebuilds a bank on top of the backup `copy`.
 fn catch_up(copy: &[Event], kept: &[Vec<u8>], accounts: &Accounts, now: u64) -> (Bank, Rebuilt) {
-    let mut bank = Bank::new(network(), BANK, Profile::default()).unwrap();
-    let mut events = copy.to_vec();
-    events.iter().for_each(|event| bank.apply(event).unwrap());
+    let (mut bank, mut events) = (replay(copy), copy.to_vec());
     for number in [1, 2] {
         let record = certificate(BANK, number).encode();
         let input = Input::InstallCertificate { record };
@@ -172,9 +170,7 @@ fn catch_up(copy: &[Event], kept: &[Vec<u8>], accounts: &Accounts, now: u64) -> 
     let report = audit::audit(network().id(), BANK, &events);
     assert_eq!(report.findings, []);
     assert_eq!(report.head, bank.journal_head());
-    let mut replayed = Bank::new(network(), BANK, Profile::default()).unwrap();
-    events.iter().for_each(|event| replayed.apply(event).unwrap());
-    assert_eq!(replayed.snapshot(), bank.snapshot(), "the events are all there is to it");
+    assert_eq!(replay(&events).snapshot(), bank.snapshot(), "the events are all there is to it");
     (bank, rebuilt)
 }
 
@@ -280,10 +276,7 @@ fn unreturned(run: &Run, rebuilt: &Bank) -> Balances {
 #[test]
 #[ignore = "long: hundreds of random books"]
 fn rebuild_restores_balances_after_random_activity() {
-    let config = Config { cases: 100, failure_persistence: None, ..Config::default() };
-    let rng = TestRng::deterministic_rng(RngAlgorithm::ChaCha);
-    let mut runner = TestRunner::new_with_rng(config, rng);
-    let result = runner.run(&prop::collection::vec(any::<Action>(), 20..120), |actions| {
+    let result = runner(100).run(&prop::collection::vec(any::<Action>(), 20..120), |actions| {
         let (mut run, mut reached) = (Run::new(), Reached::new());
         // Exclude double spends and related actions.
         for action in actions.into_iter().filter(|action| !matches!(action.0 % 16, 3 | 4 | 14)) {
@@ -402,17 +395,14 @@ fn rebuilt_bank_never_reuses_record_version_numbers() {
 /// log's settled position backwards would block the payer permanently.
 #[test]
 fn restored_bank_never_rewinds_settled_log_position() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 1_000);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(1_000);
     world.submit_one(&log.pay(&payer, &payee, 10).item);
     let old = world.events.clone();
     for _ in 0..100 {
         world.submit_one(&log.pay(&payer, &payee, 1).item);
     }
     let newest = world.checkpoint(&payer).unwrap();
-    let mut bank = Bank::new(network(), BANK, Profile::default()).unwrap();
-    old.iter().for_each(|event| bank.apply(event).unwrap());
+    let mut bank = replay(&old);
     let record = world.records.iter().rev().find(|it| matches!(it, Item::Checkpoint(_))).unwrap();
     let met = submit(&mut bank, world.now, &[record.encode()]);
     assert_eq!(met, [Verdict::Later(RetryReason::Stopped)]);
@@ -456,12 +446,6 @@ fn restored_bank_never_rewinds_settled_log_position() {
     assert_eq!(bank.books().held(Account::Customer(customer(2)), inr()), amount(115));
 }
 
-fn replay(events: &[Event]) -> Bank {
-    let mut bank = Bank::new(network(), BANK, Profile::default()).unwrap();
-    events.iter().for_each(|event| bank.apply(event).unwrap());
-    bank
-}
-
 /// Enrolling the same key again would sign a second, conflicting enrolment grant.
 #[test]
 fn key_enrolled_in_lost_journal_cannot_enrol_again() {
@@ -492,9 +476,7 @@ fn key_enrolled_in_lost_journal_cannot_enrol_again() {
 /// None of the records signed after the backup has been recovered.
 #[test]
 fn restored_bank_skips_record_numbers_possibly_used_since_backup() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 1_000);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(1_000);
     world.submit_one(&log.pay(&payer, &payee, 10).item);
     let mut bank = replay(&world.events);
     let next = log.clone().pay(&payer, &payee, 1).item;
@@ -592,9 +574,7 @@ fn undeclared_restore_skips_the_numbers_of_every_author() {
 /// range must still be detected.
 #[test]
 fn lost_checkpoint_found_after_rebuild_is_still_honoured() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 1_000);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(1_000);
     world.submit_one(&log.pay(&payer, &payee, 10).item);
     let mut bank = replay(&world.events);
     let since = bank.decided_at();
@@ -646,9 +626,7 @@ fn double_spend_discovered_during_rebuild_spares_honest_payee() {
 /// recovered.
 #[test]
 fn recovering_many_checkpoints_skips_grant_numbers_only_once() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 1_000);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(1_000);
     world.submit_one(&log.pay(&payer, &payee, 10).item);
     let copy = world.events.clone();
     let mut kept = Vec::new();

@@ -195,8 +195,7 @@ fn grant_ended_before_double_spend_detection_is_released() {
 /// Spending from the next grant releases the unspent funds of the previous one.
 #[test]
 fn spending_next_grant_releases_rest_of_previous_grant() {
-    let mut world = World::new();
-    let ((payer, mut log), payee) = (world.payer(1, 100), world.enrol(customer(2), 2));
+    let (mut world, payer, mut log, payee) = market(100);
     let first = log.pay(&payer, &payee, 30);
     world.fund(customer(1), 50);
     let serial = world.grant(&payer, 50, 0);

@@ -1,5 +1,6 @@
 //! Restore from backup: honest payees are eventually paid, even after two restores.
 
+use crate::shuffle::runner;
 use crate::world::*;
 use hundi_journal::account::Account;
 use hundi_journal::audit::Auditor;
@@ -9,7 +10,6 @@ use hundi_journal::input::{Input, Keys};
 use hundi_ledger::record::receipt::PayeeVerdict::{Accepted, RefusedDeclined};
 use proptest::prelude::*;
 use proptest::sample::Index;
-use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 
 const PEOPLE: u8 = 4;
 
@@ -42,8 +42,7 @@ impl Books {
     /// Restores the backup at `at`, submits the bank-signed records `met`, and resumes.
     fn restored(&self, at: usize, met: &[Vec<u8>], keys: &Keys) -> Self {
         let events = self.events[..at].to_vec();
-        let mut bank = Bank::new(network(), BANK, Profile::default()).unwrap();
-        events.iter().for_each(|event| bank.apply(event).unwrap());
+        let bank = replay(&events);
         let mut books = Self {
             bank,
             events,
@@ -114,36 +113,31 @@ fn payees_keep_their_money_across_repeated_restores() {
         calls: 0,
         units: vec![world.events.len()],
     };
-    let config = Config { cases: 200, failure_persistence: None, ..Config::default() };
-    let rng = TestRng::deterministic_rng(RngAlgorithm::ChaCha);
     let kinds = prop::collection::vec(any::<(u8, u8, u8)>(), 4..30);
     let orders = prop::collection::vec((any::<u64>(), any::<Index>(), any::<Index>()), 3);
-    let result = TestRunner::new_with_rng(config, rng).run(
-        &(kinds, orders, any::<bool>()),
-        |(kinds, orders, again)| {
-            let items = items(&kinds);
-            let mut never = first.clone();
-            never.submit(START, &items, &keys);
-            let expected = never.end(&keys);
-            let order = |seed: u64| {
-                let mut order = items.clone();
-                order.sort_by_key(|item| *blake3::keyed_hash(&[seed as u8; 32], item).as_bytes());
-                order
-            };
-            let (mut books, mut met) = (first.clone(), Vec::new());
-            for (seed, until, at) in &orders[..if again { 2 } else { 1 }] {
-                let some = order(*seed);
-                books.submit(START, &some[..until.index(some.len() + 1)], &keys);
-                met.append(&mut books.records);
-                let at = *at.get(&books.units);
-                books = books.restored(at, &met, &keys);
-            }
-            books.submit(START, &order(orders[2].0), &keys);
-            books.submit(START, &order(orders[2].0), &keys);
-            prop_assert_eq!(books.end(&keys), expected);
-            Ok(())
-        },
-    );
+    let result = runner(200).run(&(kinds, orders, any::<bool>()), |(kinds, orders, again)| {
+        let items = items(&kinds);
+        let mut never = first.clone();
+        never.submit(START, &items, &keys);
+        let expected = never.end(&keys);
+        let order = |seed: u64| {
+            let mut order = items.clone();
+            order.sort_by_key(|item| *blake3::keyed_hash(&[seed as u8; 32], item).as_bytes());
+            order
+        };
+        let (mut books, mut met) = (first.clone(), Vec::new());
+        for (seed, until, at) in &orders[..if again { 2 } else { 1 }] {
+            let some = order(*seed);
+            books.submit(START, &some[..until.index(some.len() + 1)], &keys);
+            met.append(&mut books.records);
+            let at = *at.get(&books.units);
+            books = books.restored(at, &met, &keys);
+        }
+        books.submit(START, &order(orders[2].0), &keys);
+        books.submit(START, &order(orders[2].0), &keys);
+        prop_assert_eq!(books.end(&keys), expected);
+        Ok(())
+    });
     if let Err(error) = result {
         panic!("{error}");
     }

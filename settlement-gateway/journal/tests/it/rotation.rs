@@ -35,9 +35,7 @@ fn certify(number: u16, seed: u8, roles: u8, bounds: &[(u16, u32)]) -> Input {
 
 #[test]
 fn devices_accept_records_from_before_and_after_key_rotation() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 100);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(100);
     world.handle(Input::Bulletin).unwrap();
     let first = log.pay(&payer, &payee, 10);
     assert!(settled(&world.submit_one(&first.item)));

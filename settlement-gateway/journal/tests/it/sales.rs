@@ -33,16 +33,10 @@ fn sale(world: &World, made: &Made) -> (Hash, usize, u64, u64) {
     (sale.id(), sale.parts().len(), sale.total().minor(), sale.missing().minor())
 }
 
-fn market() -> (World, Wallet, Log, Wallet) {
-    let mut world = World::new();
-    let ((payer, log), shop) = (world.payer(1, 100), world.enrol(customer(2), 2));
-    (world, payer, log, shop)
-}
-
 #[test]
 fn parts_join_in_any_order_of_arrival() {
     for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
-        let (mut world, payer, mut log, shop) = market();
+        let (mut world, payer, mut log, shop) = market(100);
         let parts = [(50, 0), (9, 1), (1, 2)]
             .map(|(minor, at)| log.pay_part([&payer, &shop], minor, (at, 60)));
         world.submit_one(&parts[order[0]].item);
@@ -60,7 +54,7 @@ fn part_that_does_not_fit_stands_alone() {
     for (minor, place, is_same_shop) in
         [(11, (1, 60), true), (10, (2, 60), true), (10, (1, 61), true), (10, (1, 60), false)]
     {
-        let (mut world, payer, mut log, shop) = market();
+        let (mut world, payer, mut log, shop) = market(100);
         let other = world.enrol(customer(3), 3);
         let first = log.pay_part([&payer, &shop], 50, (0, 60));
         let second =
@@ -74,7 +68,7 @@ fn part_that_does_not_fit_stands_alone() {
 
 #[test]
 fn first_recorded_part_joins_at_an_equivocation() {
-    let (mut world, payer, mut log, shop) = market();
+    let (mut world, payer, mut log, shop) = market(100);
     let first = log.pay_part([&payer, &shop], 50, (0, 60));
     let [one, other] = [9, 10].map(|minor| log.clone().pay_part([&payer, &shop], minor, (1, 60)));
     world.submit(&[&one.item, &other.item, &first.item]);
@@ -86,7 +80,7 @@ fn first_recorded_part_joins_at_an_equivocation() {
 
 #[test]
 fn credit_pays_customers_before_the_bank_in_its_own_commit() {
-    let (mut world, payer, mut log, shop) = market();
+    let (mut world, payer, mut log, shop) = market(100);
     let late = log.pay(&payer, &shop, 30);
     world.tick_at(CLAIM_UNTIL);
     world.operate(OperationKind::Withdraw(customer(1)), 100).unwrap();
@@ -112,7 +106,7 @@ fn credit_pays_customers_before_the_bank_in_its_own_commit() {
 
 #[test]
 fn refused_sale_is_set_aside_until_it_can_return_whole() {
-    let (mut world, payer, mut log, shop) = market();
+    let (mut world, payer, mut log, shop) = market(100);
     let made = log.pay(&payer, &shop, 30);
     world.submit_one(&made.item);
     world.operate(OperationKind::Withdraw(customer(2)), 25).unwrap();
@@ -131,7 +125,7 @@ fn refusal_of_a_frozen_phone_waits_for_staff() {
     for (resolution, outcome, kept) in
         [(Resolution::Charge, Returned, 0), (Resolution::Deny, Settled, 30)]
     {
-        let (mut world, payer, mut log, shop) = market();
+        let (mut world, payer, mut log, shop) = market(100);
         let made = log.pay(&payer, &shop, 30);
         world.submit_one(&made.item);
         world.handle(Input::Freeze { author: shop.key(), reason: FreezeReason::Lost }).unwrap();

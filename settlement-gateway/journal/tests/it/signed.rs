@@ -89,9 +89,7 @@ fn batch_produces_one_checkpoint_per_author() {
 
 #[test]
 fn checkpoint_lists_last_64_entries_and_unexpired_rejections() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 1_000);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(1_000);
     let refused = log.pay(&payer, &payee, 1);
     let refusal =
         receipt(&payee, &refused, hundi_ledger::record::receipt::PayeeVerdict::RefusedDeclined, 0);
@@ -99,8 +97,7 @@ fn checkpoint_lists_last_64_entries_and_unexpired_rejections() {
     world.submit_one(&refused.item);
     let free = |log: &mut Log| log.write(&payer, Kind::GRANT_REQUEST, 0, None, None, None);
     let made: Vec<Made> = (0..100).map(|_| free(&mut log)).collect();
-    let items: Vec<&[u8]> = made.iter().map(|made| &made.item[..]).collect();
-    world.submit(&items);
+    world.submit_all(&made);
     let checkpoint = world.checkpoint(&payer).unwrap();
     assert_eq!(checkpoint.frontier.unwrap().hash, made[99].id);
     assert_eq!(checkpoint.names.len(), 65);
@@ -168,9 +165,7 @@ pub fn rogue(world: &World, wallet: &Wallet, number: u32) -> Vec<u8> {
 #[test]
 fn validly_signed_checkpoint_missing_from_journal_halts_bank() {
     for number in [1, 7] {
-        let mut world = World::new();
-        let (payer, mut log) = world.payer(1, 100);
-        let payee = world.enrol(customer(2), 2);
+        let (mut world, payer, mut log, payee) = market(100);
         world.submit_one(&log.pay(&payer, &payee, 10).item);
         let own: Vec<Vec<u8>> = world.records.iter().map(Item::encode).collect();
         for record in &own {
@@ -198,9 +193,7 @@ fn validly_signed_checkpoint_missing_from_journal_halts_bank() {
 /// version numbers.
 #[test]
 fn resumed_bank_skips_version_numbers_of_lost_records() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 100);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(100);
     world.submit_one(&log.pay(&payer, &payee, 10).item);
     world.handle(Input::Bulletin).unwrap();
     let (id, own) = (network().id(), keys(BANK));
@@ -247,31 +240,10 @@ fn resumed_bank_skips_version_numbers_of_lost_records() {
     world.check();
 }
 
-/// A recovered checkpoint is superseded immediately, because its author may never pay again.
-#[test]
-fn resumed_bank_immediately_supersedes_recovered_checkpoint() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 100);
-    let payee = world.enrol(customer(2), 2);
-    world.submit_one(&log.pay(&payer, &payee, 10).item);
-    world.submit_one(&rogue(&world, &payer, 7));
-    world.handle(Input::Resume).unwrap();
-    assert_eq!(world.checkpoint(&payer).unwrap().number, 8 + UNSEEN_CHECKPOINTS);
-    world.handle(Input::Resume).unwrap();
-    assert_eq!(
-        world.checkpoint(&payer).unwrap().number,
-        8 + UNSEEN_CHECKPOINTS,
-        "there was nothing to resume"
-    );
-    world.check();
-}
-
 /// The backup predates the enrolment of the author that the lost checkpoint is about.
 #[test]
 fn bank_resumes_after_lost_checkpoint_of_unknown_author() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 100);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(100);
     world.submit_one(&log.pay(&payer, &payee, 10).item);
     let mut checkpoint = world.checkpoint(&payer).unwrap();
     checkpoint.author = Wallet::new(BANK, customer(3), 3).author;
@@ -289,9 +261,7 @@ fn bank_resumes_after_lost_checkpoint_of_unknown_author() {
 /// One resume acknowledges all records found during the halt.
 #[test]
 fn resume_acknowledges_all_lost_records_found_during_halt() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 100);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(100);
     world.submit_one(&log.pay(&payer, &payee, 10).item);
     let mut grant = world.bank.grant(&payer.key(), Serial(1)).unwrap().grant.clone();
     let mut sign_grant = |serial| {
@@ -318,7 +288,7 @@ fn resume_acknowledges_all_lost_records_found_during_halt() {
     world.check();
 }
 
-/// A single resume event makes checkpoints due for several authors.
+/// Recovered checkpoints are superseded immediately, because their authors may never pay again.
 #[test]
 fn resume_signs_new_checkpoint_for_each_affected_author() {
     let mut world = World::new();
@@ -330,19 +300,18 @@ fn resume_signs_new_checkpoint_for_each_affected_author() {
     });
     let met = payers.each_ref().map(|payer| rogue(&world, payer, 7));
     world.submit(&met.each_ref().map(Vec::as_slice));
-    world.handle(Input::Resume).unwrap();
-    assert_eq!(
-        payers.map(|payer| world.checkpoint(&payer).unwrap().number),
-        [8 + UNSEEN_CHECKPOINTS; 3]
-    );
+    // The second time, there is nothing to resume.
+    for _ in 0..2 {
+        world.handle(Input::Resume).unwrap();
+        let numbers = payers.each_ref().map(|payer| world.checkpoint(payer).unwrap().number);
+        assert_eq!(numbers, [8 + UNSEEN_CHECKPOINTS; 3]);
+    }
     world.check();
 }
 
 #[test]
 fn bank_cannot_sign_records_for_other_banks_author() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 100);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(100);
     world.submit_one(&log.pay(&payer, &payee, 10).item);
     let other = keys(OTHER);
     let id = network().id();
@@ -374,21 +343,16 @@ fn bank_cannot_sign_records_for_other_banks_author() {
 
 #[test]
 fn journal_replays_after_erasure_and_tampering_is_detected() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 100);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(100);
     let made: Vec<Made> = (0..4).map(|_| log.pay(&payer, &payee, 10)).collect();
-    let items: Vec<&[u8]> = made.iter().map(|made| &made.item[..]).collect();
-    world.submit(&items);
+    world.submit_all(&made);
     world.check();
     let head = world.bank.journal_head();
     // Erasing entry bodies leaves the journal hash unchanged; the audit only counts them as erased.
     let erased: Vec<Event> = world.events.iter().cloned().map(Event::erased).collect();
     let report = hundi_journal::audit::audit(network().id(), BANK, &erased);
     assert_eq!((report.head, report.erased, report.findings.len()), (head, 4, 0));
-    let mut replayed = Bank::new(network(), BANK, Profile::default()).unwrap();
-    erased.iter().for_each(|event| replayed.apply(event).unwrap());
-    assert_eq!(replayed.snapshot(), world.bank.snapshot());
+    assert_eq!(replay(&erased).snapshot(), world.bank.snapshot());
     // A bank restored from a snapshot has the same state.
     let snapshot = world.bank.snapshot();
     let restored = copy(&world.bank, Profile::default());
@@ -420,9 +384,7 @@ fn journal_replays_after_erasure_and_tampering_is_detected() {
 
 #[test]
 fn auditor_detects_misposted_and_duplicate_settlements() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 100);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(100);
     world.submit_one(&log.pay(&payer, &payee, 10).item);
     let at = world.events.iter().position(|event| {
         event.transactions.iter().any(|transaction| matches!(transaction.key(), Key::Settle(_)))

@@ -218,9 +218,7 @@ fn highest_serial_number_is_never_issued_to_grant() {
 
 #[test]
 fn state_image_is_unaffected_by_later_payments() {
-    let mut world = World::new();
-    let (payer, mut log) = world.payer(1, 100);
-    let payee = world.enrol(customer(2), 2);
+    let (mut world, payer, mut log, payee) = market(100);
     submit(&mut world, &log.pay(&payer, &payee, 30));
     let (image, before) = (world.bank.image(), world.bank.snapshot());
     submit(&mut world, &log.pay(&payer, &payee, 30));

@@ -235,20 +235,6 @@ fn payment_returned_before_restore_is_returned_again() {
     );
 }
 
-/// A shop refunded a payment from its grant, and the backup lacks that payment.
-#[test]
-fn refund_resettles_after_restore_without_original_payment() {
-    let mut world = World::new();
-    let ((shop, mut shop_log), (friend, mut log)) = (world.payer(1, 100), world.payer(2, 100));
-    let mut restored = Restored::of(&world);
-    let original = log.pay(&friend, &shop, 30);
-    let refund = shop_log.refund(&shop, &friend, original.id, 30, true);
-    assert!(world.submit(&[&original.item, &refund.item]).iter().all(settled));
-    restored.meet(&world, &shop);
-    assert!(restored.submit(START, &[&refund.item]).iter().all(settled));
-    assert_eq!(restored.held([1, 2]), [0, 30]);
-}
-
 /// The refund is resubmitted first, and the shop then refuses the payment. The bank may or may not
 /// have recovered the payer's checkpoint too.
 #[test]
@@ -264,9 +250,9 @@ fn refund_resettled_before_its_original_counts_against_it() {
             restored.submit(START, &[&newest_checkpoint(&world, &friend)]);
         }
         restored.meet(&world, &shop);
-        for item in [&refund.item, &original.item] {
-            assert!(restored.submit(START, &[item]).iter().all(settled));
-        }
+        assert!(restored.submit(START, &[&refund.item]).iter().all(settled));
+        assert_eq!(restored.held([1, 2]), [0, 10]);
+        assert!(restored.submit(START, &[&original.item]).iter().all(settled));
         if is_payer_recovered {
             assert_eq!(restored.bank.entry(&original.id).unwrap().refunds.total().minor(), 10);
         }

@@ -4,7 +4,7 @@
 use crate::released::OldBooks;
 use crate::world::*;
 use hundi_journal::account::Account;
-use hundi_journal::bank::{Bank, HandleError, Profile};
+use hundi_journal::bank::{Bank, HandleError};
 use hundi_journal::cover::Action;
 use hundi_journal::debt::{Decision, HoldReason};
 use hundi_journal::event::{Change, Event, FORMAT};
@@ -86,8 +86,7 @@ fn signing_due_checkpoints_converts_old_books() {
     let old = OldBooks::read("format-8-open-case");
     let (last, unsigned) = old.events.split_last().unwrap();
     assert!(matches!(last.change, Change::CheckpointSigned { .. }));
-    let mut bank = Bank::new(network(), BANK, Profile::default()).unwrap();
-    unsigned.iter().for_each(|event| bank.apply(event).unwrap());
+    let mut bank = replay(&unsigned);
     let outputs = bank.sign_checkpoints(old.now, [1; 32], &keys(BANK));
     assert_eq!((changes(&outputs)[0], bank.checkpoint_due()), (&RAISED, None));
 }

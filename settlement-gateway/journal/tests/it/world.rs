@@ -396,6 +396,10 @@ impl World {
         outputs.verdicts.clone()
     }
 
+    pub fn submit_all(&mut self, made: &[Made]) -> Vec<Verdict> {
+        self.submit(&Vec::from_iter(made.iter().map(|it| &it.item[..])))
+    }
+
     pub fn submit_one(&mut self, item: &[u8]) -> Verdict {
         self.submit(&[item]).remove(0)
     }
@@ -510,6 +514,20 @@ impl World {
         }
         report
     }
+}
+
+/// Sets up a payer with a grant of `limit`, and one payee.
+pub fn market(limit: u64) -> (World, Wallet, Log, Wallet) {
+    let mut world = World::new();
+    let ((payer, log), payee) = (world.payer(1, limit), world.enrol(customer(2), 2));
+    (world, payer, log, payee)
+}
+
+/// Returns a bank that has applied `events`.
+pub fn replay(events: &[Event]) -> Bank {
+    let mut bank = Bank::new(network(), BANK, Profile::default()).unwrap();
+    events.iter().for_each(|event| bank.apply(event).unwrap());
+    bank
 }
 
 /// One auditor per shard.
