@@ -1,262 +1,203 @@
 //! In-process tests of the admin API: settlement, double spending, audits and restarts.
 
 use crate::client::Api;
-use crate::gateway::{Running, Setup, audited, balance, init, open, until};
-use hundi_gateway::app::{self, BuildError};
-use hundi_gateway_runtime::config::Config;
+use crate::command_line::copy;
+use crate::gateway::{Setup, audited, balance, new_home, open, until};
 use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_node::store::{Store, StoreOptions};
 use hundi_people::Person;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 fn line(lines: &[Value], at: usize) -> (&str, Option<&str>) {
     (lines[at]["verdict"].as_str().unwrap(), lines[at]["reason"].as_str())
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn offline_payments_settle_once_and_survive_restart() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
-    let gateway = Running::start(&home).await;
-    let (asha_account, binu_account, paid) = gateway
-        .with(|api| {
-            let (mut asha, asha_account) = open(api, "Asha", 11, 10_000, 5_000);
-            let (binu, binu_account) = open(api, "Binu", 12, 1_000, 500);
-            let first = asha.pay(&binu, 1_250);
-            let second = asha.pay(&binu, 750);
-            let receipt = binu.receipt(&first, PayeeVerdict::Accepted);
+#[test]
+fn offline_payments_settle_once_and_survive_restart() {
+    let (_dir, home) = new_home();
+    let (asha_account, binu_account, paid, head) = Setup::default().run_at(&home, |api, _| {
+        let (mut asha, asha_account) = open(api, "Asha", 11, 10_000, 5_000);
+        let (binu, binu_account) = open(api, "Binu", 12, 1_000, 500);
+        let first = asha.pay(&binu, 1_250);
+        let second = asha.pay(&binu, 750);
+        let receipt = binu.receipt(&first, PayeeVerdict::Accepted);
 
-            // Submit the payments out of order, mixed with a receipt and garbage. Each item gets
-            // one result.
-            let garbage = vec![7, 7, 7];
-            let items = vec![second.item.clone(), receipt.clone(), garbage, first.item.clone()];
-            let lines = api.submit(&items);
-            assert_eq!(lines.len(), 4);
-            assert_eq!(line(&lines, 0), ("accepted", None));
-            assert_eq!(lines[0]["outcome"], "settled");
-            assert_eq!(line(&lines, 1).0, "accepted");
-            assert_eq!(line(&lines, 2), ("rejected", Some("malformed")));
-            assert_eq!(lines[2]["id"], Value::Null);
-            assert_eq!(lines[3]["id"], first.id.to_string());
-            assert_eq!(balance(api, &binu_account), 500 + 2_000);
+        // Submit the payments out of order, mixed with a receipt and garbage. Each item gets
+        // one result.
+        let garbage = vec![7, 7, 7];
+        let items = vec![second.item.clone(), receipt.clone(), garbage, first.item.clone()];
+        let lines = api.submit(&items);
+        assert_eq!(lines.len(), 4);
+        assert_eq!(line(&lines, 0), ("accepted", None));
+        assert_eq!(lines[0]["outcome"], "settled");
+        assert_eq!(line(&lines, 1).0, "accepted");
+        assert_eq!(line(&lines, 2), ("rejected", Some("malformed")));
+        assert_eq!(lines[2]["id"], Value::Null);
+        assert_eq!(lines[3]["id"], first.id.to_string());
+        assert_eq!(balance(api, &binu_account), 500 + 2_000);
 
-            // Resubmitting a payment returns the recorded outcome and moves no money.
-            let lines = api.submit(std::slice::from_ref(&first.item));
-            assert_eq!(line(&lines, 0).0, "duplicate");
-            assert_eq!(lines[0]["outcome"], "settled");
-            assert_eq!(balance(api, &binu_account), 2_500);
-            let entry = api.read(&format!("/v1/entries/{}", first.id));
-            assert_eq!(
-                (&entry["outcome"], &entry["amount_minor"]),
-                (&json!("settled"), &json!(1_250))
-            );
-            assert_eq!(entry["payee"], binu.author.to_string());
+        // Resubmitting a payment returns the recorded outcome and moves no money.
+        let lines = api.submit(std::slice::from_ref(&first.item));
+        assert_eq!(line(&lines, 0).0, "duplicate");
+        assert_eq!(lines[0]["outcome"], "settled");
+        assert_eq!(balance(api, &binu_account), 2_500);
+        let entry = api.read(&format!("/v1/entries/{}", first.id));
+        assert_eq!((&entry["outcome"], &entry["amount_minor"]), (&json!("settled"), &json!(1_250)));
+        assert_eq!(entry["payee"], binu.author.to_string());
 
-            let account = api.read(&format!("/v1/accounts/{asha_account}"));
-            assert_eq!(account["reserved_minor"], 3_000);
-            assert_eq!(account["devices"], json!([asha.author.to_string()]));
-            let grants = api.read(&format!("/v1/grants/{}", asha.author));
-            assert_eq!(grants["grants"][1]["settled_minor"], 2_000);
-            let books = api.read("/v1/books");
-            let inr = &books["currencies"]["INR"];
-            assert_eq!((&inr["sum"], &inr["balanced"]), (&json!(0), &json!(true)));
-            assert_eq!(inr["accounts"]["nostro"], -11_000);
-            let status = api.read("/v1/status");
-            assert_eq!((&status["accepted"], &status["settled"]), (&json!(2), &json!(2)));
-            (asha_account, binu_account, first)
-        })
-        .await;
-    let head = gateway.with(audited).await;
-    gateway.stop().await;
+        let account = api.read(&format!("/v1/accounts/{asha_account}"));
+        assert_eq!(account["reserved_minor"], 3_000);
+        assert_eq!(account["devices"], json!([asha.author.to_string()]));
+        let grants = api.read(&format!("/v1/grants/{}", asha.author));
+        assert_eq!(grants["grants"][1]["settled_minor"], 2_000);
+        let books = api.read("/v1/books");
+        let inr = &books["currencies"]["INR"];
+        assert_eq!((&inr["sum"], &inr["balanced"]), (&json!(0), &json!(true)));
+        assert_eq!(inr["accounts"]["nostro"], -11_000);
+        let status = api.read("/v1/status");
+        assert_eq!((&status["accepted"], &status["settled"]), (&json!(2), &json!(2)));
+        (asha_account, binu_account, first, audited(api))
+    });
 
     // After a restart, balances and responses are unchanged and the gateway keeps working.
-    let gateway = Running::start(&home).await;
-    gateway
-        .with(move |api| {
-            assert_eq!(balance(api, &binu_account), 2_500);
-            assert_eq!(balance(api, &asha_account), 5_000);
-            assert_eq!(api.read(&format!("/v1/accounts/{asha_account}"))["name"], "Asha");
-            let lines = api.submit(std::slice::from_ref(&paid.item));
-            assert_eq!(line(&lines, 0).0, "duplicate");
-            assert_ne!(audited(api), head, "a bulletin of the new run");
-        })
-        .await;
-    gateway.stop().await;
+    Setup::default().run_at(&home, |api, _| {
+        assert_eq!(balance(api, &binu_account), 2_500);
+        assert_eq!(balance(api, &asha_account), 5_000);
+        assert_eq!(api.read(&format!("/v1/accounts/{asha_account}"))["name"], "Asha");
+        let lines = api.submit(std::slice::from_ref(&paid.item));
+        assert_eq!(line(&lines, 0).0, "duplicate");
+        assert_ne!(audited(api), head, "a bulletin of the new run");
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn double_spender_is_frozen_and_payees_are_paid_in_order() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
-    let gateway = Running::start(&home).await;
-    let author = gateway
-        .with(|api| {
-            let (mut cheat, account) = open(api, "Cheat", 21, 1_000, 1_000);
-            let (binu, binu_account) = open(api, "Binu", 22, 1_000, 500);
-            let (chandra, chandra_account) = open(api, "Chandra", 23, 1_000, 500);
-            let below = cheat.pay(&binu, 200);
-            let before = cheat.log.clone();
-            let first = cheat.pay(&binu, 800);
-            cheat.log = before;
-            let second = cheat.pay(&chandra, 700);
-            assert_eq!(line(&api.submit(&[first.item]), 0).0, "accepted");
-            let lines = api.submit(&[second.item, below.item]);
-            assert_eq!(line(&lines, 0), ("adjusted", Some("contested")));
-            let proof = lines[0]["proof"].as_str().unwrap().to_owned();
-            assert_eq!(line(&lines, 1).0, "accepted", "promised below the contradiction");
-            assert!(!proof.is_empty());
-            assert_eq!(balance(api, &binu_account), 500 + 1_000);
-            assert_eq!(balance(api, &chandra_account), 500);
-            assert_eq!(balance(api, &account), 0);
+#[test]
+fn double_spender_is_frozen_and_payees_are_paid_in_order() {
+    let (_dir, home) = new_home();
+    let author = Setup::default().run_at(&home, |api, _| {
+        let (mut cheat, account) = open(api, "Cheat", 21, 1_000, 1_000);
+        let (binu, binu_account) = open(api, "Binu", 22, 1_000, 500);
+        let (chandra, chandra_account) = open(api, "Chandra", 23, 1_000, 500);
+        let below = cheat.pay(&binu, 200);
+        let before = cheat.log.clone();
+        let first = cheat.pay(&binu, 800);
+        cheat.log = before;
+        let second = cheat.pay(&chandra, 700);
+        assert_eq!(line(&api.submit(&[first.item]), 0).0, "accepted");
+        let lines = api.submit(&[second.item, below.item]);
+        assert_eq!(line(&lines, 0), ("adjusted", Some("contested")));
+        let proof = lines[0]["proof"].as_str().unwrap().to_owned();
+        assert_eq!(line(&lines, 1).0, "accepted", "promised below the contradiction");
+        assert!(!proof.is_empty());
+        assert_eq!(balance(api, &binu_account), 500 + 1_000);
+        assert_eq!(balance(api, &chandra_account), 500);
+        assert_eq!(balance(api, &account), 0);
 
-            let cases = api.read("/v1/cases");
-            assert_eq!(cases["cases"][0]["author"], cheat.author.to_string());
-            let case = api.read(&format!("/v1/cases/{}", cheat.author));
-            assert_eq!(case["payees"].as_array().unwrap().len(), 3);
-            let got: Vec<u64> = case["payees"]
-                .as_array()
-                .unwrap()
-                .iter()
-                .map(|row| row["got_minor"].as_u64().unwrap())
-                .collect();
-            assert_eq!(got.iter().sum::<u64>(), 1_000, "{case}");
-            let path = format!("/v1/cases/{}/close", cheat.author);
-            let (status, problem) = api.post(&path, &json!({}));
-            assert_eq!(status, 409);
-            let until = hundi_gateway_types::base::format::show_moment(
-                case["claim_until"].as_u64().unwrap(),
-            );
-            let says = format!("may still claim until {until} by bank time");
-            let bank_time = api.read("/v1/status")["bank_time"].as_u64().unwrap();
-            assert!((1..case["claim_until"].as_u64().unwrap()).contains(&bank_time));
-            assert!(problem["detail"].as_str().unwrap().contains(&says), "{problem}");
+        let cases = api.read("/v1/cases");
+        assert_eq!(cases["cases"][0]["author"], cheat.author.to_string());
+        let case = api.read(&format!("/v1/cases/{}", cheat.author));
+        assert_eq!(case["payees"].as_array().unwrap().len(), 3);
+        let got: Vec<u64> = case["payees"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|row| row["got_minor"].as_u64().unwrap())
+            .collect();
+        assert_eq!(got.iter().sum::<u64>(), 1_000, "{case}");
+        let path = format!("/v1/cases/{}/close", cheat.author);
+        let (status, problem) = api.post(&path, &json!({}));
+        assert_eq!(status, 409);
+        let until =
+            hundi_gateway_types::base::format::show_moment(case["claim_until"].as_u64().unwrap());
+        let says = format!("may still claim until {until} by bank time");
+        let bank_time = api.read("/v1/status")["bank_time"].as_u64().unwrap();
+        assert!((1..case["claim_until"].as_u64().unwrap()).contains(&bank_time));
+        assert!(problem["detail"].as_str().unwrap().contains(&says), "{problem}");
 
-            // The double spender is refused further grants, and the node stores the bank's proof
-            // and freeze.
-            let request = json!({
-                "account": account,
-                "author": cheat.author.to_string(),
-                "limit_minor": 100,
-                "credit": true,
-            });
-            let (status, problem) = api.post("/v1/grants", &request);
-            assert_eq!(status, 409, "{problem}");
-            audited(api);
-            cheat.author.to_string()
-        })
-        .await;
-    gateway.stop().await;
+        // The double spender is refused further grants, and the node stores the bank's proof
+        // and freeze.
+        let request = json!({
+            "account": account,
+            "author": cheat.author.to_string(),
+            "limit_minor": 100,
+            "credit": true,
+        });
+        let (status, problem) = api.post("/v1/grants", &request);
+        assert_eq!(status, 409, "{problem}");
+        audited(api);
+        cheat.author.to_string()
+    });
     // A crash between persisting and publishing loses nothing: the next run republishes every
     // record, even to a node with an empty store.
-    forget_node(&home.store()).await;
-    let gateway = Running::start(&home).await;
-    gateway
-        .with(move |api| {
-            until(api, "/v1/status", |status| {
-                status["proofs"] == json!([author])
-                    && status["frozen"] == json!([author])
-                    && status["authors"] == 3
-            });
-            audited(api);
-        })
-        .await;
-    gateway.stop().await;
-}
-
-/// Deletes the node's store once the previous gateway run has closed it.
-async fn forget_node(dir: &Path) {
-    closed(dir).await;
-    std::fs::remove_dir_all(dir).unwrap();
+    closed(&home.store());
+    std::fs::remove_dir_all(home.store()).unwrap();
+    Setup::default().run_at(&home, |api, _| {
+        until(api, "/v1/status", |status| {
+            status["proofs"] == json!([author])
+                && status["frozen"] == json!([author])
+                && status["authors"] == 3
+        });
+        audited(api);
+    });
 }
 
 /// Waits until the previous gateway run has closed the store in `dir`.
-async fn closed(dir: &Path) {
-    while Store::open(dir, StoreOptions::default()).is_err() {
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
+fn closed(dir: &Path) {
+    hundi_kit::wait::until("the store closes", || {
+        Store::open(dir, StoreOptions::default()).is_ok()
+    });
 }
 
-fn copy(from: &Path, to: &Path) {
-    std::fs::create_dir(to).unwrap();
-    for entry in std::fs::read_dir(from).unwrap() {
-        let entry = entry.unwrap();
-        let target = to.join(entry.file_name());
-        if entry.file_type().unwrap().is_dir() {
-            copy(&entry.path(), &target);
-        } else {
-            std::fs::copy(entry.path(), target).unwrap();
-        }
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn stale_journal_halts_signing_until_operator_resumes() {
+#[test]
+fn stale_journal_halts_signing_until_operator_resumes() {
     crate::gateway::keep_in_directory();
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (dir, home) = new_home();
     let (books, saved) = (home.dir().join("journal"), dir.path().join("saved"));
-    let gateway = Running::start(&home).await;
-    let (mut asha, _) = gateway.with(|api| open(api, "Asha", 41, 1_000, 500)).await;
-    gateway.stop().await;
-    closed(&books).await;
+    let (mut asha, _) = Setup::default().run_at(&home, |api, _| open(api, "Asha", 41, 1_000, 500));
+    closed(&books);
     copy(&books, &saved);
     // The node stores a freeze that the restored journal will not contain.
-    let gateway = Running::start(&home).await;
     let author = asha.author.to_string();
     let frozen = json!([author]);
-    gateway
-        .with(move |api| {
-            api.ok("/v1/freezes", &json!({ "author": author }));
-            until(api, "/v1/status", |status| status["frozen"] == frozen);
-        })
-        .await;
-    gateway.stop().await;
-    closed(&books).await;
-    std::fs::remove_dir_all(&books).unwrap();
+    Setup::default().run_at(&home, |api, _| {
+        api.ok("/v1/freezes", &json!({ "author": author }));
+        until(api, "/v1/status", |status| status["frozen"] == frozen);
+    });
+    closed(&books);
     copy(&saved, &books);
-    let gateway = Running::start(&home).await;
-    gateway
-        .with(move |api| {
-            let freezes = |status: &Value| {
-                let records = status["fault"]["records"].as_array().unwrap().iter();
-                records.filter(|it| it["kind"] == "freeze").cloned().collect::<Vec<_>>()
-            };
-            let status = until(api, "/v1/status", |status| !freezes(status).is_empty());
-            assert_eq!(status["stopped"], true);
-            let met = &freezes(&status)[0];
-            assert_eq!(met["author"], asha.author.to_string());
-            assert_eq!(met["certificate"], 1, "whose key signed it");
-            let opening = json!({ "name": "Binu", "currency": "INR" });
-            let (status, problem) = api.post("/v1/accounts", &opening);
-            assert_eq!(status, 409, "nothing was done: {problem}");
-            assert!(problem["detail"].as_str().unwrap().contains("resume"));
-            let payee = Person::new(
-                api.read("/v1/status")["network"].as_str().unwrap().parse().unwrap(),
-                asha.sealing.public(),
-                42,
-            );
-            let entry = asha.pay(&payee, 5).item;
-            let lines = api.submit(std::slice::from_ref(&entry));
-            assert_eq!(line(&lines, 0), ("retry", Some("bank_stopped")));
-            assert_eq!(api.post("/v1/resume", &json!({})).0, 409, "it takes more than a habit");
-            let number = api.read("/v1/status")["newer"]["number"].clone();
-            api.ok("/v1/resume", &json!({ "lost": number }));
-            api.ok("/v1/accounts", &opening);
-            audited(api);
-        })
-        .await;
-    gateway.stop().await;
+    Setup::default().run_at(&home, |api, _| {
+        let freezes = |status: &Value| {
+            let records = status["fault"]["records"].as_array().unwrap().iter();
+            records.filter(|it| it["kind"] == "freeze").cloned().collect::<Vec<_>>()
+        };
+        let status = until(api, "/v1/status", |status| !freezes(status).is_empty());
+        assert_eq!(status["stopped"], true);
+        let met = &freezes(&status)[0];
+        assert_eq!(met["author"], asha.author.to_string());
+        assert_eq!(met["certificate"], 1, "whose key signed it");
+        let opening = json!({ "name": "Binu", "currency": "INR" });
+        let (status, problem) = api.post("/v1/accounts", &opening);
+        assert_eq!(status, 409, "nothing was done: {problem}");
+        assert!(problem["detail"].as_str().unwrap().contains("resume"));
+        let payee = Person::new(
+            api.read("/v1/status")["network"].as_str().unwrap().parse().unwrap(),
+            asha.sealing.public(),
+            42,
+        );
+        let entry = asha.pay(&payee, 5).item;
+        let lines = api.submit(std::slice::from_ref(&entry));
+        assert_eq!(line(&lines, 0), ("retry", Some("bank_stopped")));
+        assert_eq!(api.post("/v1/resume", &json!({})).0, 409, "it takes more than a habit");
+        let number = api.read("/v1/status")["newer"]["number"].clone();
+        api.ok("/v1/resume", &json!({ "lost": number }));
+        api.ok("/v1/accounts", &opening);
+        audited(api);
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn invalid_requests_get_actionable_error_messages() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
-    let gateway = Running::start(&home).await;
-    gateway
-        .with(|api| {
+#[test]
+fn invalid_requests_get_actionable_error_messages() {
+    Setup::default().run(|api, _| {
             let (device, account) = open(api, "Asha", 31, 1_000, 500);
             let stranger = api.with_token("no token");
             for path in ["/v1/status", "/v1/books", "/v1/audit", "/v1/accounts"] {
@@ -317,29 +258,14 @@ async fn invalid_requests_get_actionable_error_messages() {
             assert_eq!(api.read(&format!("/v1/grants/{author}"))["frozen"], "lost");
             refused("/v1/grants", grant(&author, 1), 409, "frozen");
             audited(api);
-        })
-        .await;
-    gateway.stop().await;
+        });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn second_gateway_cannot_open_same_data_directory() {
-    crate::gateway::keep_in_directory();
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
-    let gateway = Running::start(&home).await;
-    let second = app::build(Config::new(home.clone())).await;
-    assert!(matches!(second, Err(BuildError::Journal(_))), "{second:?}");
-    gateway.with(audited).await;
-    gateway.stop().await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn every_openapi_route_appears_in_some_test() {
-    let (gateway, people) = Setup::default().start_new().await;
-    let read = |api: &Api| api.with_token("").read("/v1/openapi.json");
-    let described = gateway.with(move |api| [read(api), read(&people)]).await;
-    gateway.stop().await;
+#[test]
+fn every_openapi_route_appears_in_some_test() {
+    let ((_dir, home), read) =
+        (new_home(), |api: &Api| api.with_token("").read("/v1/openapi.json"));
+    let described = Setup::default().run_at(&home, |api, people| [read(api), read(&people)]);
 
     let tests = sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/it"));
     let all = described.iter().flat_map(|it| it["paths"].as_object().unwrap().keys());
@@ -372,11 +298,9 @@ fn names(text: &str, route: &str) -> bool {
 }
 
 /// Scenario: a customer complains that a payment of 12.50 never reached the payee.
-#[tokio::test(flavor = "multi_thread")]
-async fn staff_find_a_payment_by_customer_and_amount() {
-    let dir = tempfile::tempdir().unwrap();
-    let gateway = Running::start(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(|api| {
+#[test]
+fn staff_find_a_payment_by_customer_and_amount() {
+    Setup::default().run(|api, _| {
         let (mut asha, from) = open(api, "Asha", 11, 10_000, 5_000);
         let (binu, to) = open(api, "Binu's \"Tea\"", 12, 1_000, 500);
         let made = [1_250, 750, 300].map(|minor| asha.pay(&binu, minor));
@@ -426,6 +350,4 @@ async fn staff_find_a_payment_by_customer_and_amount() {
         assert_eq!(balance(api, &from), left);
         audited(api);
     });
-    asked.await;
-    gateway.stop().await;
 }

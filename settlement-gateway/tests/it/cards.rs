@@ -8,7 +8,7 @@ use crate::client::Api;
 use crate::command_line::json;
 use crate::counter::customer;
 use crate::desk::newcomers::join;
-use crate::gateway::{Setup, audited, balance, device, init, keep_in_directory, open, place};
+use crate::gateway::{Setup, audited, balance, device, keep_in_directory, new_home, open, place};
 use crate::offline_orders::Sale;
 use crate::offline_policy::{Family, caps};
 use hundi_gateway_storage::db::collections::Collection;
@@ -76,44 +76,33 @@ fn open_named(bank: &Api, name: &str, seed: u8) -> String {
 }
 
 /// Starts the bank, runs `test` with its admin and public APIs, audits it and stops it.
-async fn run<T: Send + 'static>(
-    home: &Home,
-    test: impl FnOnce(&Api, &Api, &Network) -> T + Send + 'static,
-) -> T {
-    let (gateway, public) = Setup::default().start(home).await;
-    let network = home.network().unwrap();
-    let result = gateway.with(move |bank| test(bank, &public, &network)).await;
-    gateway.with(audited).await;
-    gateway.stop().await;
-    result
+fn run<T>(home: &Home, test: impl FnOnce(&Api, &Api, &Network) -> T) -> T {
+    Setup::default().run_at(home, |bank, public| {
+        let result = test(bank, &public, &home.network().unwrap());
+        audited(bank);
+        result
+    })
 }
 
 /// Runs `work` on the storage of a stopped bank, which may still be closing.
-pub async fn with_storage<T: Send + 'static>(
-    home: &Home,
-    work: impl FnOnce(JournalAndDb) -> T + Send + 'static,
-) -> T {
-    let (place, home) = (place(home).await, home.clone());
-    let open = move || {
-        let network = home.network().unwrap().id();
-        match open_with_db(&place, &journal_dir(&home), &db_file(&home), network) {
-            Err(error) if error.to_string().contains("in use by process") => None,
-            opened => Some(opened.unwrap()),
-        }
+pub fn with_storage<T>(home: &Home, work: impl FnOnce(JournalAndDb) -> T) -> T {
+    let place = tokio::runtime::Runtime::new().unwrap().block_on(place(home));
+    let network = home.network().unwrap().id();
+    let open = || match open_with_db(&place, &journal_dir(home), &db_file(home), network) {
+        Err(error) if error.to_string().contains("in use by process") => None,
+        opened => Some(opened.unwrap()),
     };
-    let opened = move || work(hundi_kit::wait::wait_for("the journal's lock", open));
-    tokio::task::spawn_blocking(opened).await.unwrap()
+    work(hundi_kit::wait::wait_for("the journal's lock", open))
 }
 
-async fn stored_cards(home: &Home) -> usize {
+fn stored_cards(home: &Home) -> usize {
     with_storage(home, |(_, db)| Collection::<Value>::of("name card").all(&*db).unwrap().len())
-        .await
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn connected_phone_receives_each_new_name_card_once() {
-    let dir = tempfile::tempdir().unwrap();
-    run(&init(&dir.path().join("bank")), |bank, public, network| {
+#[test]
+fn connected_phone_receives_each_new_name_card_once() {
+    let (_dir, home) = new_home();
+    run(&home, |bank, public, network| {
         // The phone first connects, is then enrolled, and only then opts in to showing its name.
         let mut phone = Phone::connect(public, network, ASHA);
         phone.sync();
@@ -134,14 +123,13 @@ async fn connected_phone_receives_each_new_name_card_once() {
         let grants = bank.read(&format!("/v1/grants/{}", asha.author));
         assert!(grants["grants"].as_array().unwrap().len() > 2, "it was renewed: {grants}");
         assert!(!is_published(bank, "Asha"));
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn shop_invited_without_limit_gets_name_card_on_confirmation() {
-    let dir = tempfile::tempdir().unwrap();
-    run(&init(&dir.path().join("bank")), |bank, public, network| {
+#[test]
+fn shop_invited_without_limit_gets_name_card_on_confirmation() {
+    let (_dir, home) = new_home();
+    run(&home, |bank, public, network| {
         let mut phone = Phone::connect(public, network, ASHA);
         phone.sync();
         for (seed, is_shown, limit) in [(ASHA, true, 0), (BINU, false, 0), (CHITRA, true, 700)] {
@@ -160,14 +148,13 @@ async fn shop_invited_without_limit_gets_name_card_on_confirmation() {
         }
         phone.expect(&["Shop 11"]);
         assert!(!is_published(bank, "Shop"));
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn payee_receives_name_card_only_if_payer_opted_in() {
-    let dir = tempfile::tempdir().unwrap();
-    run(&init(&dir.path().join("bank")), |bank, public, network| {
+#[test]
+fn payee_receives_name_card_only_if_payer_opted_in() {
+    let (_dir, home) = new_home();
+    run(&home, |bank, public, network| {
         let [mut asha, binu, mut chitra] = [("Asha", ASHA), ("Binu", BINU), ("Chitra", CHITRA)]
             .map(|(name, seed)| open(bank, name, seed, 1_000, 1_000).0);
         show_name(bank, &asha, 0, true);
@@ -184,15 +171,13 @@ async fn payee_receives_name_card_only_if_payer_opted_in() {
         let own: Vec<_> =
             after.take_while(|it| it.subject() == Subject::Author(asha.author)).collect();
         assert!(own.iter().any(|it| it.id() == paid[0].id), "{own:?}");
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn name_card_shows_owner_and_delegate_until_delegate_is_erased() {
+#[test]
+fn name_card_shows_owner_and_delegate_until_delegate_is_erased() {
     const KEY: u8 = 21;
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (_dir, home) = new_home();
     run(&home, |bank, public, network| {
         let mut family = Family::new(bank, public);
         family.link("delegations", &caps(2_000, 5_000, 2_000));
@@ -204,16 +189,14 @@ async fn name_card_shows_owner_and_delegate_until_delegate_is_erased() {
         assert!(is_published(bank, "delegate key") && !is_published(bank, "Ravi"));
         withdraw_all(bank, ravi);
         close_and_erase(bank, ravi);
-    })
-    .await;
-    assert_eq!(stored_cards(&home).await, 0);
+    });
+    assert_eq!(stored_cards(&home), 0);
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn resubmitted_name_card_is_ignored_by_bank_and_rebuild() {
+#[test]
+fn resubmitted_name_card_is_ignored_by_bank_and_rebuild() {
     keep_in_directory();
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (dir, home) = new_home();
     let card = run(&home, |bank, public, network| {
         open_named(bank, "Asha", ASHA);
         let mut phone = Phone::connect(public, network, ASHA);
@@ -222,26 +205,23 @@ async fn resubmitted_name_card_is_ignored_by_bank_and_rebuild() {
         bank.submit(std::slice::from_ref(&card));
         assert_eq!(bank.read("/v1/status")["stopped"], false);
         card
-    })
-    .await;
+    });
     let file = dir.path().join("export");
     container::write_file(&file, [&card[..]]).unwrap();
-    with_storage(&home, drop).await;
+    with_storage(&home, drop);
     json(home.dir(), &["rebuild", file.to_str().unwrap()]);
     run(&home, |bank, _, _| {
         assert!(!is_published(bank, "Asha"));
         show_name(bank, &device(bank, ASHA), 0, true);
         let account = bank.read(&format!("/v1/grants/{}", device(bank, ASHA).author));
         assert_eq!(account["grants"].as_array().unwrap().len(), 1);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn rebuild_keeps_names_and_is_announced_to_wallets() {
+#[test]
+fn rebuild_keeps_names_and_is_announced_to_wallets() {
     keep_in_directory();
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (dir, home) = new_home();
     let [accounts, export] =
         ["accounts", "export"].map(|it| dir.path().join(it).display().to_string());
     let (bank_dir, files) = (home.dir().to_owned(), [accounts.clone(), export.clone()]);
@@ -252,23 +232,20 @@ async fn rebuild_keeps_names_and_is_announced_to_wallets() {
         assert!(!phone.has_heard_restore);
         json(&bank_dir, &["account", "export", &files[0]]);
         std::fs::write(&files[1], bank.download("/v1/records")).unwrap();
-    })
-    .await;
-    with_storage(&home, drop).await;
+    });
+    with_storage(&home, drop);
     std::fs::remove_dir_all(hundi_gateway_storage::paths::journal_dir(&home)).unwrap();
     json(home.dir(), &["rebuild", "--accounts", &accounts, &export]);
     run(&home, |_, public, network| {
         let mut phone = Phone::connect(public, network, ASHA);
         phone.expect(&["Asha"]);
         phone.run_until(|it| it.has_heard_restore);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn erasure_deletes_name_cards_of_merged_accounts() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+#[test]
+fn erasure_deletes_name_cards_of_merged_accounts() {
+    let (_dir, home) = new_home();
     run(&home, |bank, public, network| {
         let phones = [("Asha", ASHA), ("Asha D", BINU), ("Chitra", CHITRA)];
         let [kept, duplicate, _] = phones.map(|(name, seed)| open_named(bank, name, seed));
@@ -278,25 +255,22 @@ async fn erasure_deletes_name_cards_of_merged_accounts() {
         bank.ok(&format!("/v1/accounts/{kept}/merge"), &json!({ "other": duplicate }));
         bank.ok(&format!("/v1/accounts/{duplicate}/close"), &json!({}));
         close_and_erase(bank, &kept);
-    })
-    .await;
-    assert_eq!(stored_cards(&home).await, 1);
+    });
+    assert_eq!(stored_cards(&home), 1);
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn account_with_placeholder_name_gets_no_name_card() {
+#[test]
+fn account_with_placeholder_name_gets_no_name_card() {
     keep_in_directory();
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (_dir, home) = new_home();
     let account = run(&home, |bank, _, _| {
         let (mut asha, account) = open(bank, "Asha", ASHA, 1_000, 1_000);
         show_name(bank, &asha, 0, true);
         let binu = open(bank, "Binu", BINU, 1, 1).0;
         bank.submit(&[asha.pay(&binu, 5).item]);
         account
-    })
-    .await;
-    with_storage(&home, drop).await;
+    });
+    with_storage(&home, drop);
     std::fs::remove_file(db_file(&home)).unwrap();
     run(&home, move |bank, public, network| {
         let mut payee = Phone::connect(public, network, BINU);
@@ -304,14 +278,13 @@ async fn account_with_placeholder_name_gets_no_name_card() {
         assert_eq!(payee.names(), [""; 0]);
         rename(bank, &account, "Asha");
         Phone::connect(public, network, ASHA).expect(&["Asha"]);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn renamed_merchant_keeps_its_terminal() {
-    let dir = tempfile::tempdir().unwrap();
-    run(&init(&dir.path().join("bank")), |bank, public, _| {
+#[test]
+fn renamed_merchant_keeps_its_terminal() {
+    let (_dir, home) = new_home();
+    run(&home, |bank, public, _| {
         let (shop, account) = customer(bank, public, "Ravi's Tea", "98765 43210", 0);
         let before = Sale::new(bank, &shop, "before");
         rename(bank, &account, "Ravi's Coffee");
@@ -322,6 +295,5 @@ async fn renamed_merchant_keeps_its_terminal() {
         }
         assert_eq!(before.code.request.payee, after.code.request.payee);
         assert!(!is_published(bank, "Ravi"));
-    })
-    .await;
+    });
 }

@@ -2,7 +2,7 @@
 
 use crate::client::Api;
 use crate::counter::customer;
-use crate::gateway::{Running, Setup, advance, audited, balance, init, replica, set_trusted_skew};
+use crate::gateway::{Running, Setup, advance, audited, balance, set_trusted_skew};
 use crate::policy::{act, at_bank};
 use hundi_gateway_types::base::clock::Clock;
 use serde_json::{Value, json};
@@ -108,18 +108,9 @@ fn reusable_payment_link_creates_orders_until_deactivated_or_expired() {
 }
 
 /// With PostgreSQL, the payers race through two gateways.
-#[tokio::test(flavor = "multi_thread")]
-async fn single_use_link_is_paid_once_by_concurrent_payers() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
-    let second = replica(&home).await;
-    let (gateway, public) = Setup::default().start(&home).await;
-    let mut replica = None;
-    if let Some(second) = second {
-        replica = Some(Setup::default().start(&second).await);
-    }
-    let other = replica.as_ref().map_or(&public, |it| &it.1).clone();
-    let done = gateway.with(move |bank| {
+#[test]
+fn single_use_link_is_paid_once_by_concurrent_payers() {
+    Setup::default().run_two(|[bank, _], [public, other]| {
         let (shop, account) = customer(bank, &public, "Ravi's Tea", "98765 43210", 0);
         let payers = [(&public, "98765 43211"), (&other, "98765 43212")]
             .map(|(gateway, phone)| customer(bank, &public, "Asha", phone, 100_000).0.at(gateway));
@@ -139,11 +130,6 @@ async fn single_use_link_is_paid_once_by_concurrent_payers() {
         }
         audited(bank);
     });
-    done.await;
-    if let Some((replica, _)) = replica {
-        replica.stop().await;
-    }
-    gateway.stop().await;
 }
 
 #[test]

@@ -1,16 +1,15 @@
 //! The gateway's clock, which can be advanced only in tests and in a sandbox.
 
-use crate::command_line::{self, connect, fails, spawn};
+use crate::command_line::{connect, fails, new_bank, spawn};
 use crate::counter::{code, customer};
-use crate::gateway::{DAY, Running, Setup, advance, audited, exhaust, init, open};
+use crate::gateway::{DAY, Running, Setup, advance, audited, exhaust, new_home, open};
 use hundi_gateway_runtime::config::BackOffice;
+use hundi_gateway_types::base::clock::Clock;
 use serde_json::json;
 
-#[tokio::test(flavor = "multi_thread")]
-async fn advancing_clock_moves_bank_time_and_resets_rate_limits() {
-    let (gateway, people) = Setup::default().start_new().await;
-    let clock = gateway.clock.clone();
-    let asked = gateway.with(move |bank| {
+#[test]
+fn advancing_clock_moves_bank_time_and_resets_rate_limits() {
+    Setup::default().run_with(|Running { api: bank, clock, .. }, people| {
         let (asha, _) = customer(bank, &people, "Asha", "98765 43210", 100);
         let key = asha.ok("/v1/keys", &json!({ "name": "till", "rights": ["read"] }));
         let key = asha.with_token(key["secret"].as_str().unwrap());
@@ -28,28 +27,22 @@ async fn advancing_clock_moves_bank_time_and_resets_rate_limits() {
         assert!(status["bank_time"].as_u64().unwrap() >= before + 10 * DAY, "{status}");
         audited(bank);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
 #[test]
 fn clock_cannot_be_advanced_outside_sandbox() {
-    let dir = tempfile::tempdir().unwrap();
-    let dir = dir.path().join("bank");
-    command_line::init(&dir);
+    let (_parent, dir) = new_bank();
     let _gateway = spawn(&dir);
     fails(&dir, &["advance-clock", "1d"], 1, "only the clock of `hundi-gateway sandbox`");
     let (status, refused) = connect(&dir).post("/v1/clock/advance", &json!({ "seconds": 1 }));
     assert_eq!((status, &refused["code"]), (409, &json!("not-a-sandbox")));
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn clock_skew_or_outage_does_not_expire_voucher() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
-    let gateway = Running::start(&home).await;
-    let clock = gateway.clock.clone();
-    let printed = gateway.with(move |bank| {
+#[test]
+fn clock_skew_or_outage_does_not_expire_voucher() {
+    let (_dir, home) = new_home();
+    let clock = Clock::movable();
+    let second = Setup { clock: clock.clone(), ..Setup::default() }.run_at(&home, |bank, _| {
         let [(_, asha), (_, shop)] = [11, 12].map(|seed| open(bank, "Asha", seed, 1_000, 1));
         let sheet =
             bank.ok("/v1/vouchers", &json!({ "account": asha, "count": 2, "each_minor": 100 }));
@@ -61,27 +54,19 @@ async fn clock_skew_or_outage_does_not_expire_voucher() {
         clock.offset().unwrap().set_skew(0);
         second
     });
-    let (second, clock) = (printed.await, gateway.clock.clone());
-    gateway.stop().await;
 
     // Simulate an outage that lasts until after the voucher's expiry date.
     clock.offset().unwrap().advance((40 * DAY).try_into().unwrap());
-    let (gateway, _) =
-        Setup { desk: BackOffice::default(), clock, ..Setup::default() }.start(&home).await;
-    let taken = gateway.with(move |bank| {
+    Setup { desk: BackOffice::default(), clock, ..Setup::default() }.run_at(&home, |bank, _| {
         advance(bank, 3_600);
         bank.ok("/v1/vouchers/take", &second);
         audited(bank);
     });
-    taken.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn brief_clock_jump_blocks_grants_but_expires_no_orders() {
-    let (gateway, people) = Setup::default().start_new().await;
-    let clock = gateway.clock.clone();
-    let test = gateway.with(move |bank| {
+#[test]
+fn brief_clock_jump_blocks_grants_but_expires_no_orders() {
+    Setup::default().run_with(|Running { api: bank, clock, .. }, people| {
         let (shop, _) = customer(bank, &people, "Shop", "98765 43210", 0);
         let (asha, account) = open(bank, "Asha", 11, 1_000, 1);
         let grant =
@@ -99,24 +84,19 @@ async fn brief_clock_jump_blocks_grants_but_expires_no_orders() {
             assert_eq!(bank.read("/v1/status")["clock_doubted"], false, "{days}");
         }
     });
-    test.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn sale_is_paid_only_once_right_after_long_outage() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
-    let gateway = Running::start(&home).await;
-    let before = gateway.with(|bank| open(bank, "Shop", 12, 100, 50).0);
-    let (shop, clock) = (before.await, gateway.clock.clone());
-    gateway.stop().await;
+#[test]
+fn sale_is_paid_only_once_right_after_long_outage() {
+    let (_dir, home) = new_home();
+    let clock = Clock::movable();
+    let setup = Setup { clock: clock.clone(), ..Setup::default() };
+    let shop = setup.run_at(&home, |bank, _| open(bank, "Shop", 12, 100, 50).0);
 
     clock.offset().unwrap().advance((5 * DAY).try_into().unwrap());
     let expires = u32::try_from(clock.now()).unwrap() + 600;
-    let (gateway, people) =
-        Setup { desk: BackOffice::default(), clock, ..Setup::default() }.start(&home).await;
-    let after = gateway.with(move |bank| {
+    let setup = Setup { desk: BackOffice::default(), clock, ..Setup::default() };
+    setup.run_at(&home, |bank, people| {
         let (kiran, _) = customer(bank, &people, "Kiran", "98765 43211", 2_000);
         let status = bank.read("/v1/status");
         assert_eq!(status["clock_doubted"], true);
@@ -127,6 +107,4 @@ async fn sale_is_paid_only_once_right_after_long_outage() {
             [kiran, meena].map(|it| it.move_by("sale", "/v1/payments", &body).1["code"].clone());
         assert_eq!(codes, [json!(null), json!("code-paid")]);
     });
-    after.await;
-    gateway.stop().await;
 }

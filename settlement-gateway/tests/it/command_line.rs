@@ -11,7 +11,7 @@ use serde_json::Value;
 use std::io::ErrorKind;
 use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
 /// Builds a gateway command with a limit of 1,024 open files, as a system service has.
@@ -62,6 +62,23 @@ fn text(bytes: &[u8]) -> String {
 
 pub fn init(dir: &Path) -> Value {
     json(dir, &["init", "--network", "test", "--bank", "1", "--name", "Sahakari"])
+}
+
+/// Runs [`init`] for `bank` under a new temporary directory.
+pub fn new_bank() -> (tempfile::TempDir, PathBuf) {
+    let parent = tempfile::tempdir().unwrap();
+    let dir = parent.path().join("bank");
+    init(&dir);
+    (parent, dir)
+}
+
+/// Deletes the journal, the mesh store and the customer database of the bank in `dir`.
+pub fn lose_stores(dir: &Path) {
+    ["journal", "store"].iter().for_each(|it| std::fs::remove_dir_all(dir.join(it)).unwrap());
+    std::fs::remove_file(dir.join("register.sqlite")).unwrap();
+    for end in ["wal", "shm"] {
+        drop(std::fs::remove_file(dir.join(format!("register.sqlite-{end}"))));
+    }
 }
 
 /// Returns an API client for the gateway process that runs in `dir`.
@@ -233,9 +250,7 @@ fn systemd_credential_files_may_be_group_readable() {
 
 #[test]
 fn audit_detects_tampered_journal() {
-    let parent = tempfile::tempdir().unwrap();
-    let dir = parent.path().join("bank");
-    init(&dir);
+    let (_parent, dir) = new_bank();
     let process = spawn(&dir);
     let opened = json(&dir, &["account", "open", "Asha", "--currency", "INR"]);
     json(&dir, &["account", "fund", opened["account"].as_str().unwrap(), "12.5"]);
@@ -345,9 +360,7 @@ fn usage_errors_explain_how_to_fix_them() {
 
 #[test]
 fn all_invalid_settings_are_reported_together() {
-    let parent = tempfile::tempdir().unwrap();
-    let dir = parent.path().join("bank");
-    init(&dir);
+    let (parent, dir) = new_bank();
     let file = parent.path().join("gateway.toml");
     std::fs::write(&file, "tikc_s = 5\nmdns = \"maybe\"\n").unwrap();
     let wrong = ["run", "--config", file.to_str().unwrap(), "--api", "0.0.0.0:0"];
@@ -376,9 +389,7 @@ fn all_invalid_settings_are_reported_together() {
 
 #[test]
 fn commands_ignore_http_proxy_and_are_idempotent() {
-    let parent = tempfile::tempdir().unwrap();
-    let dir = parent.path().join("bank");
-    init(&dir);
+    let (_parent, dir) = new_bank();
     let process = spawn(&dir);
     // The command must ignore the proxy environment variables.
     let proxy = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -405,9 +416,7 @@ fn commands_ignore_http_proxy_and_are_idempotent() {
 
 #[test]
 fn error_names_unreachable_database() {
-    let parent = tempfile::tempdir().unwrap();
-    let dir = parent.path().join("bank");
-    init(&dir);
+    let (_parent, dir) = new_bank();
     let (place, _held) = free_port();
     let store = format!("postgres://hundi@{place}/bank?sslmode=disable");
     for asked in [&["audit"][..], &["rebuild", "--dry-run"]] {
@@ -419,9 +428,7 @@ fn error_names_unreachable_database() {
 
 #[test]
 fn journal_opens_under_low_file_descriptor_limit() {
-    let parent = tempfile::tempdir().unwrap();
-    let dir = parent.path().join("bank");
-    init(&dir);
+    let (_parent, dir) = new_bank();
     assert_eq!(spawn(&dir).terminate().unwrap(), Some(0));
     let audit =
         format!("ulimit -Sn 6 && exec {} --dir \"$0\" audit", env!("CARGO_BIN_EXE_hundi-gateway"));

@@ -12,7 +12,7 @@ mod two_gateways;
 use crate::client::Api;
 use crate::events::text;
 use crate::external::Customer;
-use crate::gateway::{Running, Setup, advance, audited, balance, init};
+use crate::gateway::{Setup, advance, audited, balance, init};
 use crate::policy::new_key;
 use hundi_gateway_runtime::config::rails::Rails;
 use hundi_gateway_types::base::clock::Clock;
@@ -84,13 +84,11 @@ pub fn at_core(front: Front, more: &str, test: impl FnOnce(&Bank)) {
     let core = start_core(&clock);
     std::fs::write(&file, rail(&core, front) + more).unwrap();
     let rails = Rails::read(&file).unwrap();
-    Setup { clock: clock.clone(), rails, ..Setup::default() }.run_in(
-        &init(&dir),
-        Box::new(|Running { api: staff, .. }, public| {
-            test(&Bank { staff: staff.clone(), public, core, clock, dir: dir.clone() });
-            audited(staff);
-        }),
-    );
+    let setup = Setup { clock: clock.clone(), rails, ..Setup::default() };
+    setup.run_at(&init(&dir), |staff, public| {
+        test(&Bank { staff: staff.clone(), public, core, clock, dir: dir.clone() });
+        audited(staff);
+    });
 }
 
 /// Opens a savings account with [`SAVINGS`], and links it to `account`.

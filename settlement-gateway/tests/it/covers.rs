@@ -2,7 +2,7 @@
 
 use crate::client::Api;
 use crate::desk::{agree, deed, member};
-use crate::gateway::{DAY, Running, Setup, advance, audited, balance, device, init, open};
+use crate::gateway::{DAY, Running, Setup, advance, audited, balance, device, new_home, open};
 use crate::gateway::{midday_zone, set_midday_zone, until};
 use crate::monthly_report::this_month;
 use data_encoding::BASE64;
@@ -113,11 +113,9 @@ fn verified_merchant_gets_the_default_cover_which_renews_itself() {
     });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn clock_that_jumps_a_year_neither_ends_nor_extends_cover() {
-    let (gateway, people) = Setup::default().start_new().await;
-    let clock = gateway.clock.clone();
-    let test = gateway.with(move |bank| {
+#[test]
+fn clock_that_jumps_a_year_neither_ends_nor_extends_cover() {
+    Setup::default().run_with(|Running { api: bank, clock, .. }, people| {
         let (mut asha, _) = open(bank, "Asha", 1, 500, 500);
         let [(ravi, _), (sita, to_sita)] = [2, 3].map(|n| open(bank, "Shop", n, 1, 1));
         provision(bank, 2_000);
@@ -133,8 +131,6 @@ async fn clock_that_jumps_a_year_neither_ends_nor_extends_cover() {
         let after = bank.read(&format!("/v1/covers/{}", sita.author));
         assert_eq!(after["present_by"], before["present_by"]);
     });
-    test.await;
-    gateway.stop().await;
 }
 
 #[test]
@@ -261,8 +257,7 @@ fn omitted_ceiling_does_not_withdraw_cover() {
 
 #[test]
 fn every_report_separates_the_pools_funding_from_losses() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (_dir, home) = new_home();
     set_midday_zone(home.dir());
     let test = |gateway: &Running, _| {
         let bank = &gateway.api;

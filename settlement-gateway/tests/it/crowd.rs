@@ -1,8 +1,8 @@
 //! Overload: every admitted request gets a response and is recorded in the journal once, other
 //! requests are told to retry, and idle connections block nobody.
 
-use crate::command_line::{self, connect, json, spawn};
-use crate::gateway::{Running, audited, balance, init, open, until};
+use crate::command_line::{connect, json, new_bank, spawn};
+use crate::gateway::{Running, audited, balance, new_home, open, until};
 use hundi_gateway_runtime::bank::archiver::load;
 use hundi_gateway_runtime::bank::handle::BankHandle;
 use hundi_gateway_runtime::bank::task;
@@ -53,8 +53,7 @@ pub async fn enrol(bank: &BankHandle, seed: u8, device: &Person) {
 #[tokio::test(flavor = "multi_thread")]
 async fn concurrent_submissions_are_all_answered_and_persisted() {
     crate::gateway::keep_in_directory();
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (_dir, home) = new_home();
     let (network, loaded) = (home.network().unwrap(), keys::load(&home).unwrap());
     let (number, sealing) = (loaded.number, loaded.keys.sealing[0].public());
     let open = || -> Arc<dyn JournalStore> {
@@ -162,8 +161,7 @@ fn begin(address: &str, body: &[u8]) -> TcpStream {
 #[tokio::test(flavor = "multi_thread")]
 async fn overloaded_gateway_returns_503_and_loses_no_payments() {
     crate::gateway::keep_in_directory();
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (_dir, home) = new_home();
     let gateway = Running::start(&home).await;
     let address = gateway.address.clone();
     gateway
@@ -212,9 +210,7 @@ async fn overloaded_gateway_returns_503_and_loses_no_payments() {
 fn many_idle_connections_do_not_block_other_clients() {
     // This process holds the client end of every connection, so it needs a high file limit too.
     assert!(open_files() > 3 * SILENT as u64, "too few files for this test");
-    let parent = tempfile::tempdir().unwrap();
-    let dir = parent.path().join("bank");
-    command_line::init(&dir);
+    let (_parent, dir) = new_bank();
     let process = spawn(&dir);
     let api = connect(&dir);
     let node = until(&api, "/v1/status", |status| status["listen"][0].is_string());

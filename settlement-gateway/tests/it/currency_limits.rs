@@ -4,7 +4,7 @@ use crate::client::Api;
 use crate::command_line::{self, connect, fails, spawn_with};
 use crate::counter::PASSWORD;
 use crate::events::text;
-use crate::gateway::{Running, Setup, init, keep_in_directory};
+use crate::gateway::{Setup, keep_in_directory, new_home};
 use hundi_gateway_runtime::config::settings::{Settings, from_file};
 use hundi_gateway_storage::db::Database;
 use hundi_gateway_storage::db::sqlite::Sqlite;
@@ -30,12 +30,12 @@ const CURRENCIES: [(&str, [u64; 4]); 9] = [
     ("USD", [1_000, 10_000, 5, 1_000]),
 ];
 
-/// Starts a gateway with the settings file `toml`.
-async fn start(home: &Home, toml: &str) -> (Running, Api) {
+/// Reads the settings file `toml`.
+fn setup(home: &Home, toml: &str) -> Setup {
     let file = home.dir().with_extension("toml");
     fs::write(&file, toml).unwrap();
     let settings = Settings::demo().with(from_file(&file).unwrap()).unwrap();
-    Setup { settings, ..Setup::default() }.start(home).await
+    Setup { settings, ..Setup::default() }
 }
 
 fn open(bank: &Api, currency: &str) -> String {
@@ -72,12 +72,10 @@ fn voucher(payer: &Api, [from, _]: &[String; 2], minor: u64) -> (u16, Value) {
     payer.move_by(&format!("voucher {from} {minor}"), "/v1/vouchers", &body)
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn local_defaults_suit_each_supported_currency() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
-    let (gateway, people) = start(&home, "").await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn local_defaults_suit_each_supported_currency() {
+    let (_dir, home) = new_home();
+    setup(&home, "").run_at(&home, |bank, people| {
         let (siti, accounts) = customer(bank, &people, &CURRENCIES.map(|it| it.0));
         let (me, limits) = (siti.read("/v1/me"), bank.read("/v1/risk/limits"));
         assert_eq!([&me["payment_max"], &limits["warning"]], [&json!(100), &Value::Null]);
@@ -115,20 +113,17 @@ async fn local_defaults_suit_each_supported_currency() {
         let template = &siti.read("/v1/policy-templates")["templates"][0]["policy"];
         assert_eq!(template["payment_max_minor"], 200, "2 euros, not 200");
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn existing_bank_keeps_its_figures_until_it_chooses() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+#[test]
+fn existing_bank_keeps_its_figures_until_it_chooses() {
+    let (_dir, home) = new_home();
     // An earlier release has left an account, and no record of the defaults.
     let row = AccountRow { name: "Budi".to_owned(), currency: Currency::new("IDR").unwrap() };
     keep_in_directory();
     Sqlite::open(&db_file(&home)).unwrap().name(&[(CustomerId([7; 16]), row)]).unwrap();
-    let (gateway, people) = start(&home, "second_person_above = 10000").await;
-    let asked = gateway.with(move |bank| {
+    let toml = "second_person_above = 10000";
+    let (siti, accounts, made) = setup(&home, toml).run_at(&home, |bank, people| {
         let (siti, accounts) = customer(bank, &people, &["IDR"]);
         assert_eq!(siti.read("/v1/me")["payment_max"], 10_000);
         assert_eq!(pay(&siti, &accounts[0], 1_000_001).1["code"], "tier");
@@ -140,13 +135,10 @@ async fn existing_bank_keeps_its_figures_until_it_chooses() {
         assert!(text(&warning).contains("IDR are rupee figures: set limit_defaults"), "{warning}");
         (siti, accounts, made)
     });
-    let (siti, accounts, made) = asked.await;
-    gateway.stop().await;
 
     // Local defaults replace no number that the operator or staff chose.
     let toml = "second_person_above = 10000\nlimit_defaults = 'local'";
-    let (gateway, people) = start(&home, toml).await;
-    let asked = gateway.with(move |bank| {
+    setup(&home, toml).run_at(&home, |bank, people| {
         let siti = people.with_token(siti.token());
         assert_eq!(siti.read("/v1/me")["payment_max"], 2_000_000);
         assert_eq!(pay(&siti, &accounts[0], 1_000_002).0, 200);
@@ -157,8 +149,6 @@ async fn existing_bank_keeps_its_figures_until_it_chooses() {
         assert_eq!(voucher(&siti, &accounts[0], 501).1["code"], "voucher-sum");
         assert_eq!(voucher(&siti, &accounts[0], 500).1["sheet"], made["sheet"], "a retry");
     });
-    asked.await;
-    gateway.stop().await;
 }
 
 #[test]

@@ -1,15 +1,13 @@
 //! Operator commands performed from the back office, as change requests.
 
 use crate::desk::{agree, deed, member};
-use crate::gateway::{Running, audited, init, open};
+use crate::gateway::{Setup, audited, open};
 use hundi_node::container;
 use serde_json::json;
 
-#[tokio::test(flavor = "multi_thread")]
-async fn operator_commands_are_available_as_change_requests() {
-    let dir = tempfile::tempdir().unwrap();
-    let gateway = Running::start(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(|api| {
+#[test]
+fn operator_commands_are_available_as_change_requests() {
+    Setup::default().run(|api, _| {
         let (mut asha, account) = open(api, "Asha", 11, 5_000_000, 5_000);
         let (ravi, other) = open(api, "Ravi", 12, 1_000, 500);
         let [clerk, sita, anil] = [("meera", "support"), ("sita", "reviewer"), ("anil", "admin")]
@@ -65,6 +63,4 @@ async fn operator_commands_are_available_as_change_requests() {
         assert_eq!(label["problem"]["detail"], detail);
         audited(api);
     });
-    asked.await;
-    gateway.stop().await;
 }

@@ -12,7 +12,7 @@ mod tills;
 
 use crate::client::Api;
 use crate::counter::customer;
-use crate::gateway::{Running, Setup, audited, balance, init, open};
+use crate::gateway::{Setup, audited, balance, open};
 use serde_json::{Value, json};
 use std::thread;
 
@@ -39,11 +39,9 @@ pub(crate) fn agree(api: &Api, deed: &Value) -> (u16, Value) {
     api.post(&path, &json!({ "agree": true }))
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn staff_log_in_and_out_and_wrong_passwords_lock_login() {
-    let dir = tempfile::tempdir().unwrap();
-    let gateway = Running::start(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(|api| {
+#[test]
+fn staff_log_in_and_out_and_wrong_passwords_lock_login() {
+    Setup::default().run(|api, _| {
         let (meera, open) = (member(api, "meera", "support"), api.with_token(""));
         assert_eq!(meera.read("/v1/me")["login"], "meera");
         let log_in = |login: &str, password: &str| {
@@ -79,15 +77,11 @@ async fn staff_log_in_and_out_and_wrong_passwords_lock_login() {
         assert_eq!(back.get("/v1/me").0, 401);
         assert_eq!(api.post("/v1/staff/meera/link", &json!({})).0, 409);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn change_requests_need_reason_and_large_ones_need_second_approver() {
-    let dir = tempfile::tempdir().unwrap();
-    let gateway = Running::start(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(|api| {
+#[test]
+fn change_requests_need_reason_and_large_ones_need_second_approver() {
+    Setup::default().run(|api, _| {
         let (_, account) = open(api, "Asha", 11, 10_000, 5_000);
         let [meera, ravi, sita] =
             [("meera", "support"), ("ravi", "reviewer"), ("sita", "reviewer")]
@@ -170,15 +164,11 @@ async fn change_requests_need_reason_and_large_ones_need_second_approver() {
         assert_eq!(of_ravi["deeds"].as_array().unwrap().len(), 4, "{of_ravi}");
         audited(api);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn splitting_large_amount_does_not_avoid_second_approver() {
-    let dir = tempfile::tempdir().unwrap();
-    let gateway = Running::start(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(|api| {
+#[test]
+fn splitting_large_amount_does_not_avoid_second_approver() {
+    Setup::default().run(|api, _| {
         let [asha, own] =
             [("Asha", 11), ("Eve", 12)].map(|(name, key)| open(api, name, key, 10, 5).1);
         let [eve, sita] = ["eve", "sita"].map(|login| member(api, login, "reviewer"));
@@ -228,16 +218,11 @@ async fn splitting_large_amount_does_not_avoid_second_approver() {
         assert_eq!(states, ["done", "waits"]);
         audited(api);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn accounts_are_renamed_labelled_found_and_closed() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
-    let gateway = Running::start(&home).await;
-    let asked = gateway.with(|api| {
+#[test]
+fn accounts_are_renamed_labelled_found_and_closed() {
+    Setup::default().run(|api, _| {
         let (device, account) = open(api, "Asha", 11, 1_000, 500);
         let of = |part: &str| format!("/v1/accounts/{account}{part}");
         assert_eq!(api.ok(&of("/name"), &json!({ "name": "आशा की दुकान" }))["name"], "आशा की दुकान");
@@ -269,8 +254,6 @@ async fn accounts_are_renamed_labelled_found_and_closed() {
         api.ok("/v1/operations", &pool("take_back", 900));
         audited(api);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
 #[test]
@@ -321,11 +304,9 @@ fn customer_search_matches_similar_names_and_phone_numbers() {
     });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn statement_and_daily_report_show_customer_payments() {
-    let dir = tempfile::tempdir().unwrap();
-    let gateway = Running::start(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(|api| {
+#[test]
+fn statement_and_daily_report_show_customer_payments() {
+    Setup::default().run(|api, _| {
         let (mut asha, from) = open(api, "Asha", 11, 10_000, 5_000);
         let (binu, to) = open(api, "=Binu", 12, 1_000, 500);
         let named =
@@ -368,15 +349,11 @@ async fn statement_and_daily_report_show_customer_payments() {
         let (status, problem) = api.post(&format!("/v1/days/{today}/close"), &json!({}));
         assert_eq!(status, 409, "a day is closed when it is over: {problem}");
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn cash_slip_number_appears_on_statement_and_is_searchable() {
-    let dir = tempfile::tempdir().unwrap();
-    let gateway = Running::start(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(|api| {
+#[test]
+fn cash_slip_number_appears_on_statement_and_is_searchable() {
+    Setup::default().run(|api, _| {
         let (_, account) = open(api, "Asha", 11, 10_000, 5_000);
         let ravi = member(api, "ravi", "reviewer");
         let fund = format!("/v1/accounts/{account}/fund");
@@ -411,6 +388,4 @@ async fn cash_slip_number_appears_on_statement_and_is_searchable() {
         assert_eq!(ravi.get("/v1/change-requests?slip=%25").1["code"], "slip");
         audited(api);
     });
-    asked.await;
-    gateway.stop().await;
 }

@@ -3,7 +3,7 @@
 use crate::client::Api;
 use crate::counter::customer;
 use crate::desk::{agree, deed, member};
-use crate::gateway::{Setup, at_a_bank, audited, balance, init, open, replica};
+use crate::gateway::{Setup, at_a_bank, audited, balance, open};
 use crate::offline_orders::Sale;
 use serde_json::{Value, json};
 use std::thread;
@@ -188,18 +188,9 @@ fn dispute_counts_against_an_order_and_its_surplus() {
 }
 
 /// In the suite `postgres-api`, the decisions use different gateways.
-#[tokio::test(flavor = "multi_thread")]
-async fn racing_decisions_refund_once_and_end_confirmed() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
-    let replica = replica(&home).await;
-    let (first, people) = Setup::default().start(&home).await;
-    let second = match replica {
-        None => None,
-        Some(replica) => Some(Setup::default().start(&replica).await.0),
-    };
-    let other = second.as_ref().unwrap_or(&first).with(Api::clone).await;
-    let test = first.with(move |bank| {
+#[test]
+fn racing_decisions_refund_once_and_end_confirmed() {
+    Setup::default().run_two(|[bank, other], [people, _]| {
         let ([(_, his), (buyer, hers)], online) = online_sale(bank, &people);
         for round in 0..8 {
             let (key, sale) = (format!("race-{round}"), json!({ "to": his, "amount_minor": 100 }));
@@ -219,7 +210,7 @@ async fn racing_decisions_refund_once_and_end_confirmed() {
         for (payee, payer, sale) in [(his, hers, online), (shops, ashas, offline.id.to_string())] {
             let (path, before) = (&dispute(bank, &payee, &sale), balance(bank, &payer));
             thread::scope(|scope| {
-                for (api, minor) in [(bank, 100), (&other, 100), (bank, 101), (&other, 102)] {
+                for (api, minor) in [(bank, 100), (other, 100), (bank, 101), (other, 102)] {
                     scope.spawn(move || confirm(api, path, Some(minor)));
                 }
             });
@@ -229,9 +220,4 @@ async fn racing_decisions_refund_once_and_end_confirmed() {
         }
         audited(bank);
     });
-    test.await;
-    if let Some(second) = second {
-        second.stop().await;
-    }
-    first.stop().await;
 }

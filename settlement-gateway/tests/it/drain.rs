@@ -3,8 +3,8 @@
 //! indefinitely.
 
 use crate::client::Api;
-use crate::command_line::{connect, init, json, spawn, spawn_with, unused};
-use crate::gateway::until;
+use crate::command_line::{connect, init, json, new_bank, spawn, spawn_with, unused};
+use crate::gateway::{new_home, until};
 use hundi_gateway::app;
 use hundi_gateway_runtime::config::Config;
 use hundi_kit::process::Process;
@@ -115,8 +115,7 @@ fn sigterm_finishes_in_flight_requests_and_rejects_new_ones() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn health_endpoint_responds_before_gateway_is_ready() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = crate::gateway::init(&dir.path().join("bank"));
+    let (_dir, home) = new_home();
     let address = unused();
     let monitoring = Some(address.parse().unwrap());
     let application = app::build(Config { monitoring, ..Config::new(home) }).await.unwrap();
@@ -156,9 +155,7 @@ fn second_signal_stops_gateway_immediately() {
 
 #[test]
 fn stalled_request_delays_shutdown_only_until_drain_timeout() {
-    let parent = tempfile::tempdir().unwrap();
-    let dir = parent.path().join("bank");
-    init(&dir);
+    let (parent, dir) = new_bank();
     // The environment variable must override the file's one-hour drain timeout.
     let file = parent.path().join("gateway.toml");
     std::fs::write(&file, "drain_s = 3600\n").unwrap();

@@ -2,7 +2,7 @@
 //! are all signed before shutdown or, after a crash, by the next run.
 
 use crate::crowd::enrol;
-use crate::gateway::init;
+use crate::gateway::new_home;
 use hundi_gateway_runtime::bank::archiver::load;
 use hundi_gateway_runtime::bank::handle::{AskBankError, BankHandle};
 use hundi_gateway_runtime::bank::task::{self, BankTaskError};
@@ -139,8 +139,7 @@ fn checkpoint(network: &NetworkId, record: &[u8]) -> Checkpoint {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pending_checkpoint_is_signed_after_restart() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (_dir, home) = new_home();
     // Simulate a crash before the checkpoint is signed, by never calling `begin_signing`.
     let run = Run::start(&home).await;
     let (mut payer, payee) = ((run.device)(1), (run.device)(2));
@@ -161,8 +160,7 @@ async fn pending_checkpoint_is_signed_after_restart() {
 #[tokio::test(flavor = "multi_thread")]
 async fn payment_burst_from_one_author_produces_few_checkpoints() {
     const BURST: usize = 32;
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (_dir, home) = new_home();
     let run = Run::start(&home).await;
     run.bank.begin_signing().await;
     let (mut payer, payee) = ((run.device)(1), (run.device)(2));

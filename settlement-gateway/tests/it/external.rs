@@ -22,7 +22,7 @@ mod upgrade;
 use crate::client::Api;
 use crate::counter::PASSWORD;
 use crate::events::{all, text};
-use crate::gateway::{Running, Setup, advance, audited, balance, init, midday_zone, until};
+use crate::gateway::{Setup, advance, audited, balance, init, midday_zone, until};
 use crate::policy::new_key;
 use hundi_gateway_runtime::config::rails::Rails;
 use hundi_gateway_types::base::clock::Clock;
@@ -118,20 +118,17 @@ pub fn at_bank_with(more: &str, test: impl FnOnce(&Bank)) {
         simulator.set_clock(move || clock.now());
     }
     let setup = Setup { clock: clock.clone(), rails, ..Setup::default() };
-    setup.run_in(
-        &init(&dir.join("bank")),
-        Box::new(|Running { api: staff, .. }, public| {
-            test(&Bank {
-                staff: staff.clone(),
-                public,
-                providers,
-                clock,
-                dir,
-                customers: Cell::new(0),
-            });
-            audited(staff);
-        }),
-    );
+    setup.run_at(&init(&dir.join("bank")), |staff, public| {
+        test(&Bank {
+            staff: staff.clone(),
+            public,
+            providers,
+            clock,
+            dir,
+            customers: Cell::new(0),
+        });
+        audited(staff);
+    });
 }
 
 /// A logged-in customer with one funded account per currency.

@@ -20,7 +20,7 @@ use crate::client::Api;
 use crate::command_line::{connect, init, json, spawn_with, unused};
 use crate::counter::{PASSWORD, customer};
 use crate::desk::{deed, member};
-use crate::gateway::{self, Running, audited};
+use crate::gateway::{self, Running, Setup, audited};
 use crate::offline_policy::{Family, caps};
 use crate::passkeys::{self, Device};
 use hundi_gateway_storage::journal::JournalStore;
@@ -491,12 +491,9 @@ fn pause_and_revocation_made_while_bank_is_halted_survive_rebuild() {
     });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn latest_pause_or_resume_wins_when_clock_goes_backwards() {
-    let dir = tempfile::tempdir().unwrap();
-    let gateway = Running::start(&gateway::init(&dir.path().join("bank"))).await;
-    let clock = gateway.clock.clone();
-    let asked = gateway.with(move |bank| {
+#[test]
+fn latest_pause_or_resume_wins_when_clock_goes_backwards() {
+    Setup::default().run_with(|Running { api: bank, clock, .. }, _| {
         let opened = bank.ok("/v1/accounts", &json!({ "name": "Asha", "currency": "INR" }));
         let account = text(&opened["account"]);
         for (skew, step) in [(0, "pause"), (-3_600, "resume"), (-7_200, "pause")] {
@@ -505,6 +502,4 @@ async fn latest_pause_or_resume_wins_when_clock_goes_backwards() {
             assert_eq!(paused_by(bank, account) == "bank", step == "pause");
         }
     });
-    asked.await;
-    gateway.stop().await;
 }

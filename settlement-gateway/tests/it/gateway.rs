@@ -48,7 +48,6 @@ pub struct Running {
     stop: oneshot::Sender<()>,
     task: JoinHandle<()>,
     check: Option<Check>,
-    _dir: Option<tempfile::TempDir>,
 }
 
 pub fn init(dir: &Path) -> Home {
@@ -56,6 +55,13 @@ pub fn init(dir: &Path) -> Home {
     let (network, bank) = ("test".to_owned(), "Sahakari".to_owned());
     keys::init(&home, BankNumber(1), Membership::New { network, bank, peers: Vec::new() }).unwrap();
     home
+}
+
+/// Sets up a bank in `bank` under a new temporary directory.
+pub fn new_home() -> (tempfile::TempDir, Home) {
+    let dir = tempfile::tempdir().unwrap();
+    let home = init(&dir.path().join("bank"));
+    (dir, home)
 }
 
 /// Runs `test` against a new bank with default settings, and then audits it.
@@ -153,11 +159,23 @@ impl Setup {
         runtime.block_on(gateway.stop());
     }
 
-    /// Starts a new bank in a temporary directory. Also returns a client of the public listener.
-    pub async fn start_new(self) -> (Running, Api) {
-        let dir = tempfile::tempdir().unwrap();
-        let (running, people) = self.start(&init(&dir.path().join("bank"))).await;
-        (Running { _dir: Some(dir), ..running }, people)
+    /// Like [`Setup::run`], for the bank in `home`, which may have run before.
+    pub fn run_at<T>(self, home: &Home, test: impl FnOnce(&Api, Api) -> T) -> T {
+        let mut result = None;
+        self.run_in(home, Box::new(|gateway, people| result = Some(test(&gateway.api, people))));
+        result.unwrap()
+    }
+
+    /// Runs `test` with the admin APIs and the public listeners of a new bank's two gateways. Both
+    /// are the same gateway unless the journal is in PostgreSQL.
+    pub fn run_two(self, test: impl FnOnce([&Api; 2], [Api; 2])) {
+        let ((_dir, home), runtime) = (new_home(), tokio::runtime::Runtime::new().unwrap());
+        let second = runtime.block_on(replica(&home));
+        let homes = [Some(home), second].into_iter().flatten();
+        let running = Vec::from_iter(homes.map(|it| runtime.block_on(self.clone().start(&it))));
+        let both = [&running[0], &running[running.len() - 1]];
+        test(both.map(|it| &it.0.api), both.map(|it| it.1.clone()));
+        running.into_iter().for_each(|(it, _)| runtime.block_on(it.stop()));
     }
 
     /// Starts the bank in `home`. Also returns a client of the public listener.
@@ -212,7 +230,7 @@ impl Running {
             };
             application.run(stopped).await.unwrap();
         });
-        Self { api, address, people, earlier, clock, stop, task, check: None, _dir: None }
+        Self { api, address, people, earlier, clock, stop, task, check: None }
     }
 
     pub async fn stop(self) {

@@ -3,7 +3,7 @@
 use crate::client::Api;
 use crate::desk::newcomers::join;
 use crate::gateway::{
-    DAY, Setup, advance, audited, device, init, keep_in_directory, open, replica, until,
+    DAY, Setup, advance, audited, device, keep_in_directory, new_home, open, replica, until,
 };
 use hundi_node::home::Home;
 use hundi_people::Person;
@@ -84,21 +84,21 @@ fn about(signals: &[&str]) -> String {
 }
 
 /// Starts the gateway in `home`, runs a test against it and stops it.
-async fn run_in(home: &Home, settings: &[(&str, &str)], test: fn(&Bank)) {
-    let (gateway, public) = Setup::with_settings(settings).start(home).await;
-    gateway.with(move |admin| test(&Bank { admin: admin.clone(), public })).await;
-    gateway.with(audited).await;
-    gateway.stop().await;
+fn run_in(home: &Home, settings: &[(&str, &str)], test: fn(&Bank)) {
+    Setup::with_settings(settings).run_at(home, |admin, public| {
+        test(&Bank { admin: admin.clone(), public });
+        audited(admin);
+    });
 }
 
-async fn run(settings: &[(&str, &str)], test: fn(&Bank)) {
-    let dir = tempfile::tempdir().unwrap();
-    run_in(&init(&dir.path().join("bank")), settings, test).await;
+fn run(settings: &[(&str, &str)], test: fn(&Bank)) {
+    let (_dir, home) = new_home();
+    run_in(&home, settings, test);
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn default_integrity_policy_warns_and_logs_only_changes() {
-    let test = |bank: &Bank| {
+#[test]
+fn default_integrity_policy_warns_and_logs_only_changes() {
+    run(&[], |bank| {
         let (phone, account) = open(&bank.admin, "Asha", 11, 5_000, 100);
         assert_eq!(bank.status(&phone)["decision"], Value::Null);
         assert_eq!(bank.report(&phone, &["emulator", "newer-signal"]), "allow");
@@ -113,13 +113,12 @@ async fn default_integrity_policy_warns_and_logs_only_changes() {
         assert_eq!([&log[0]["account"], &log[0]["by_name"]], [&account, "the customer's device"]);
         assert_eq!(bank.set_limit(&phone, 1_000).0, 200);
         bank.expect_grants(&phone, 2);
-    };
-    run(&[], test).await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn replayed_integrity_report_does_not_lift_restriction() {
-    let test = |bank: &Bank| {
+#[test]
+fn replayed_integrity_report_does_not_lift_restriction() {
+    run(STRICT, |bank| {
         let (phone, _) = open(&bank.admin, "Asha", 11, 5_000, 100);
         let now = bank.next_second();
         for (signals, at, decision) in [
@@ -135,13 +134,12 @@ async fn replayed_integrity_report_does_not_lift_restriction() {
             assert_eq!(response, json!({ "decision": decision }));
         }
         assert_eq!(bank.log(&phone).len(), 3);
-    };
-    run(STRICT, test).await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn concurrent_reports_are_logged_once() {
-    let test = |bank: &Bank| {
+#[test]
+fn concurrent_reports_are_logged_once() {
+    run(STRICT, |bank| {
         let (phone, _) = open(&bank.admin, "Asha", 11, 5_000, 100);
         let now = bank.next_second();
         for (signal, start) in [("hooking", now), ("root", now + 8)] {
@@ -154,13 +152,12 @@ async fn concurrent_reports_are_logged_once() {
         }
         assert_eq!(bank.status(&phone)["reported_at"], now + 15);
         assert_eq!(bank.log(&phone).len(), 2);
-    };
-    run(STRICT, test).await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn reports_are_authenticated_and_separate_from_other_requests() {
-    let test = |bank: &Bank| {
+#[test]
+fn reports_are_authenticated_and_separate_from_other_requests() {
+    run(STRICT, |bank| {
         let (phone, _) = open(&bank.admin, "Asha", 11, 5_000, 100);
         for other in ["", "login", "end", r#"{"signals":[]}"#, r#"[{"signals":[]}]"#] {
             assert_eq!(bank.send(&phone, PATH, other).0, 401, "{other}");
@@ -189,13 +186,12 @@ async fn reports_are_authenticated_and_separate_from_other_requests() {
         bank.admin.ok("/v1/freezes", &json!({ "author": phone.author.to_string() }));
         assert_eq!(bank.send(&phone, PATH, &about(&[])).0, 403);
         assert!(bank.log(&phone).is_empty());
-    };
-    run(STRICT, test).await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn reports_are_bounded_in_size_and_rate() {
-    let test = |bank: &Bank| {
+#[test]
+fn reports_are_bounded_in_size_and_rate() {
+    run(STRICT, |bank| {
         let (phone, _) = open(&bank.admin, "Asha", 11, 5_000, 100);
         let send = |it: Value| bank.send(&phone, PATH, &json!({ "integrity": it }).to_string()).0;
         let many: Vec<_> = (0..33).map(|it| it.to_string()).collect();
@@ -217,15 +213,13 @@ async fn reports_are_bounded_in_size_and_rate() {
         assert_eq!(bank.log(&phone).len(), 13);
         advance(&bank.admin, DAY);
         assert_eq!(bank.report(&phone, &[]), "allow");
-    };
-    run(STRICT, test).await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn restricted_phone_can_receive_but_gets_no_offline_limit() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
-    let restricted = |bank: &Bank| {
+#[test]
+fn restricted_phone_can_receive_but_gets_no_offline_limit() {
+    let (_dir, home) = new_home();
+    run_in(&home, STRICT, |bank| {
         let (phone, account) = bank.join_rooted(1_000);
         let author = phone.author.to_string();
         for (path, body) in [
@@ -243,22 +237,20 @@ async fn restricted_phone_can_receive_but_gets_no_offline_limit() {
         assert_eq!(shown["balance_minor"], 1_070);
         assert_eq!(shown["off"], json!({ "integrity": "" }));
         assert_eq!(bank.expect_grants(&phone, 0)["standing"]["limit_minor"], 1_000);
-    };
-    run_in(&home, STRICT, restricted).await;
-    let lifted = |bank: &Bank| {
+    });
+    run_in(&home, &[], |bank| {
         let phone = device(&bank.admin, 11);
         assert_eq!(bank.status(&phone)["decision"], "warn");
         bank.expect_grants(&phone, 2);
         advance(&bank.admin, 60);
         assert_eq!(bank.report(&phone, &["root"]), "warn");
         assert_eq!(bank.log(&phone).len(), 2);
-    };
-    run_in(&home, &[], lifted).await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn restriction_blocks_grant_renewal_until_clean_integrity_report() {
-    let test = |bank: &Bank| {
+#[test]
+fn restriction_blocks_grant_renewal_until_clean_integrity_report() {
+    run(STRICT, |bank| {
         let [mut phone, mut clean] = [11, 12].map(|seed| {
             let (phone, _) = open(&bank.admin, &format!("Customer {seed}"), seed, 5_000, 100);
             assert_eq!(bank.set_limit(&phone, 1_000).0, 200);
@@ -278,43 +270,37 @@ async fn restriction_blocks_grant_renewal_until_clean_integrity_report() {
         bank.expect_grants(&phone, 3);
         assert_eq!(bank.report(&phone, &["root"]), "restrict");
         assert_eq!(bank.set_limit(&phone, 0).0, 200, "staff can still end the limit");
-    };
-    run(STRICT, test).await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn customer_erasure_permanently_removes_integrity_report() {
-    let test = |bank: &Bank| {
+#[test]
+fn customer_erasure_permanently_removes_integrity_report() {
+    run(STRICT, |bank| {
         let (phone, account) = bank.join_rooted(0);
         bank.admin.ok(&format!("/v1/accounts/{account}/close"), &json!({}));
         bank.admin.ok(&format!("/v1/accounts/{account}/erase"), &json!({}));
         assert_ne!(bank.send(&phone, PATH, &about(&[])).0, 200);
         assert_eq!(bank.status(&phone)["report"], Value::Null);
         assert!(!bank.log(&phone)[0].to_string().contains("Pixel"));
-    };
-    run(STRICT, test).await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn backup_contains_integrity_report() {
+#[test]
+fn backup_contains_integrity_report() {
     keep_in_directory();
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
-    let (gateway, public) = Setup::with_settings(STRICT).start(&home).await;
-    let backup = gateway.with(|admin| {
+    let (_dir, home) = new_home();
+    let backup = Setup::with_settings(STRICT).run_at(&home, |admin, public| {
         Bank { admin: admin.clone(), public }.join_rooted(0);
         admin.download("/v1/backup")
     });
-    let backup = crate::gateway::decrypted(home.dir(), &backup.await);
+    let backup = crate::gateway::decrypted(home.dir(), &backup);
     assert!(String::from_utf8_lossy(&backup).contains(r#""model":"Pixel 6""#));
-    gateway.stop().await;
 }
 
 /// Needs PostgreSQL, so it only has an effect in the suite `postgres-api`.
 #[tokio::test(flavor = "multi_thread")]
 async fn gateways_that_share_a_database_share_restrictions() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (_dir, home) = new_home();
     let Some(replica) = replica(&home).await else { return };
     let (first, public) = Setup::with_settings(STRICT).start(&home).await;
     let one = Bank { admin: first.api.clone(), public };

@@ -2,7 +2,7 @@
 //! each restart, every acknowledged payment is present, none is settled twice and the audit passes.
 
 use crate::client::Api;
-use crate::command_line::{connect, init, json, spawn};
+use crate::command_line::{connect, json, new_bank, spawn};
 use crate::due::stored;
 use hundi_node::home::Home;
 use hundi_people::{Made, Person};
@@ -44,9 +44,7 @@ fn customer(dir: &Path, api: &Api, seed: u8) -> Customer {
 #[ignore = "long: dozens of kills"]
 fn random_kills_neither_lose_nor_duplicate_payments() {
     let wanted = std::env::var("HUNDI_GATEWAY_KILLS").map_or(KILLS, |kills| kills.parse().unwrap());
-    let parent = tempfile::tempdir().unwrap();
-    let dir = parent.path().join("bank");
-    init(&dir);
+    let (_parent, dir) = new_bank();
     let mut process = spawn(&dir);
     let mut api = connect(&dir);
     let mut payer = customer(&dir, &api, 41);

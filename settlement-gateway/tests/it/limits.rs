@@ -1,7 +1,7 @@
 //! Self-renewing offline limits: setting, requesting, renewing and persistence across restarts.
 
 use crate::client::Api;
-use crate::gateway::{Running, Setup, audited, init, keep_in_directory, open, until};
+use crate::gateway::{Setup, audited, keep_in_directory, new_home, open, until};
 use hundi_gateway_storage::journal::JournalStore;
 use hundi_gateway_storage::journal::embedded::Embedded;
 use hundi_journal::event::Change;
@@ -18,75 +18,57 @@ fn set(api: &Api, author: &str, minor: u64) -> Value {
     api.ok("/v1/limits", &json!({ "author": author, "limit_minor": minor }))
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn offline_limit_renews_automatically_and_survives_restart() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
-    let gateway = Running::start(&home).await;
-    let (mut asha, author) = gateway
-        .with(|api| {
-            let (asha, _) = open(api, "Asha", 71, 5_000, 100);
-            let author = asha.author.to_string();
-            // The manually issued grant counts towards the offline limit.
-            assert_eq!(live(&set(api, &author, 1_000)), [(1, 100), (2, 500)]);
-            (asha, author)
-        })
-        .await;
-    let asked = asha.ask(2, 1_500).item;
-    let of = author.clone();
-    gateway
-        .with(move |api| {
-            api.submit(&[asked]);
-            let path = format!("/v1/grants/{of}");
-            let shown = until(api, &path, |it| {
-                live(it).len() == 2 && it["standing"]["asked_minor"] == 1_500
-            });
-            assert_eq!(live(&shown), [(2, 500), (3, 500)]);
-            let list = api.read("/v1/limits");
-            assert_eq!(
-                (&list["limits"][0]["author"], &list["limits"][0]["asked_minor"]),
-                (&json!(of), &json!(1_500))
-            );
-            audited(api);
-        })
-        .await;
-    gateway.stop().await;
+#[test]
+fn offline_limit_renews_automatically_and_survives_restart() {
+    let (_dir, home) = new_home();
+    let (mut asha, author) = Setup::default().run_at(&home, |api, _| {
+        let (mut asha, _) = open(api, "Asha", 71, 5_000, 100);
+        let author = asha.author.to_string();
+        // The manually issued grant counts towards the offline limit.
+        assert_eq!(live(&set(api, &author, 1_000)), [(1, 100), (2, 500)]);
+        api.submit(&[asha.ask(2, 1_500).item]);
+        let path = format!("/v1/grants/{author}");
+        let shown =
+            until(api, &path, |it| live(it).len() == 2 && it["standing"]["asked_minor"] == 1_500);
+        assert_eq!(live(&shown), [(2, 500), (3, 500)]);
+        let list = api.read("/v1/limits");
+        assert_eq!(
+            (&list["limits"][0]["author"], &list["limits"][0]["asked_minor"]),
+            (&json!(author), &json!(1_500))
+        );
+        audited(api);
+        (asha, author)
+    });
 
-    let gateway = Running::start(&home).await;
     let again = [asha.ask(3, 1_500).item, asha.ask(3, 0).item];
-    gateway
-        .with(move |api| {
-            let answered = set(api, &author, 1_000);
-            assert_eq!(answered["standing"]["asked_minor"], Value::Null);
-            // The repeated request for a higher limit is refused, but the current limit keeps
-            // renewing.
-            let lines = api.submit(&again);
-            assert_eq!(
-                (&lines[0]["outcome"], &lines[1]["outcome"]),
-                (&json!("rejected_refused"), &json!("settled"))
-            );
-            let path = format!("/v1/grants/{author}");
-            until(api, &path, |it| live(it) == [(3, 500), (4, 500)]);
-            // Lower the limit to zero, which cancels it.
-            set(api, &author, 0);
-            let (status, refused) = api.post(
-                "/v1/limits",
-                &json!({ "author": format!("1-{}", "7".repeat(64)), "limit_minor": 5 }),
-            );
-            assert_eq!(status, 404, "{refused}");
-            audited(api);
-        })
-        .await;
-    gateway.stop().await;
+    Setup::default().run_at(&home, |api, _| {
+        let answered = set(api, &author, 1_000);
+        assert_eq!(answered["standing"]["asked_minor"], Value::Null);
+        // The repeated request for a higher limit is refused, but the current limit keeps
+        // renewing.
+        let lines = api.submit(&again);
+        assert_eq!(
+            (&lines[0]["outcome"], &lines[1]["outcome"]),
+            (&json!("rejected_refused"), &json!("settled"))
+        );
+        let path = format!("/v1/grants/{author}");
+        until(api, &path, |it| live(it) == [(3, 500), (4, 500)]);
+        // Lower the limit to zero, which cancels it.
+        set(api, &author, 0);
+        let (status, refused) = api.post(
+            "/v1/limits",
+            &json!({ "author": format!("1-{}", "7".repeat(64)), "limit_minor": 5 }),
+        );
+        assert_eq!(status, 404, "{refused}");
+        audited(api);
+    });
 }
 
 /// A large bank always has some active device. A device that was waiting for funds must still get
 /// its grants.
-#[tokio::test(flavor = "multi_thread")]
-async fn busy_gateway_does_not_starve_pending_grant_renewals() {
-    let dir = tempfile::tempdir().unwrap();
-    let gateway = Running::start(&init(&dir.path().join("bank"))).await;
-    let waits = |api: &Api| {
+#[test]
+fn busy_gateway_does_not_starve_pending_grant_renewals() {
+    Setup::default().run(|api, _| {
         let (busy, _) = open(api, "Asha", 71, 5_000, 100);
         let (poor, account) = open(api, "Ravi", 72, 100, 100);
         let (busy, poor) = (busy.author.to_string(), poor.author.to_string());
@@ -97,26 +79,19 @@ async fn busy_gateway_does_not_starve_pending_grant_renewals() {
             set(api, &busy, 1_000);
             live(it).len() == 2
         });
-    };
-    gateway.with(waits).await;
-    gateway.stop().await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn the_configured_penalty_applies_to_manual_and_renewed_grants() {
+#[test]
+fn the_configured_penalty_applies_to_manual_and_renewed_grants() {
     keep_in_directory();
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (dir, home) = new_home();
     let settings = [("offline_penalty_percent", "2 %"), ("offline_penalty_floor_percent", "80")];
-    let (gateway, _) = Setup::with_settings(&settings).start(&home).await;
-    let network = gateway
-        .with(|api| {
-            let (asha, _) = open(api, "Asha", 71, 5_000, 100);
-            set(api, &asha.author.to_string(), 1_000);
-            api.read("/v1/status")["network"].as_str().unwrap().parse().unwrap()
-        })
-        .await;
-    gateway.stop().await;
+    let network = Setup::with_settings(&settings).run_at(&home, |api, _| {
+        let (asha, _) = open(api, "Asha", 71, 5_000, 100);
+        set(api, &asha.author.to_string(), 1_000);
+        api.read("/v1/status")["network"].as_str().unwrap().parse().unwrap()
+    });
     let events =
         Embedded::open(&dir.path().join("bank/journal"), network).unwrap().events().unwrap();
     let penalties = events.into_iter().filter_map(|event| match event.change {

@@ -27,13 +27,10 @@ pub const MEMBERS: &str = "Member No,Name,Father/Husband Name,Village,Mobile\n\
 pub fn at_a_directory(test: impl FnOnce(&Path, &Api, Api)) {
     let parent = tempfile::tempdir().unwrap();
     let dir = &parent.path().join("bank");
-    Setup::default().run_in(
-        &init(dir),
-        Box::new(|gateway, public| {
-            test(dir, &gateway.api, public);
-            audited(&gateway.api);
-        }),
-    );
+    Setup::default().run_at(&init(dir), |staff, public| {
+        test(dir, staff, public);
+        audited(staff);
+    });
 }
 
 /// Writes a file beside the data directory, and returns its path.

@@ -2,7 +2,7 @@
 //! snapshots and the archive gives the same responses and final state as one that keeps everything
 //! in memory.
 
-use crate::gateway::init;
+use crate::gateway::new_home;
 use hundi_gateway_runtime::bank::archiver::{load, snapshot};
 use hundi_gateway_runtime::keys;
 use hundi_gateway_storage::journal::embedded::Embedded;
@@ -102,8 +102,7 @@ fn decided(verdict: &Verdict) -> (Outcome, bool, bool) {
 
 #[test]
 fn bank_behaves_identically_after_evicting_history_from_memory() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (dir, home) = new_home();
     let (network, loaded) = (home.network().unwrap(), keys::load(&home).unwrap());
     let sealing = loaded.keys.sealing[0].public();
     let journal = Embedded::open(&dir.path().join("journal"), network.id()).unwrap();

@@ -2,9 +2,9 @@
 //! back.
 
 use crate::client::Api;
-use crate::command_line::{self, connect, spawn_with};
+use crate::command_line::{self, connect, new_bank, spawn_with};
 use crate::desk::{deed, member};
-use crate::gateway::{Running, audited, balance, init, keep_in_directory, open, until};
+use crate::gateway::{Running, audited, balance, keep_in_directory, new_home, open, until};
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::entry::Class;
@@ -27,8 +27,7 @@ use tokio::task::JoinHandle;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn relayed_payment_settles_and_outcome_reaches_relay() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (_dir, home) = new_home();
     let gateway = Running::start(&home).await;
     let (mut payer, payee, account) = gateway
         .with(|api| {
@@ -75,8 +74,7 @@ async fn relayed_payment_settles_and_outcome_reaches_relay() {
 #[tokio::test(flavor = "multi_thread")]
 async fn payment_that_reaches_a_stopped_bank_settles_when_it_resumes() {
     keep_in_directory();
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (_dir, home) = new_home();
     let gateway = Running::start(&home).await;
     let [(mut payer, _), (payee, account)] =
         gateway.with(|api| [51, 52].map(|seed| open(api, "Asha", seed, 1_000, 900))).await;
@@ -135,8 +133,7 @@ async fn records_about(gateway: &Running, home: &Home, author: AuthorId) -> Vec<
 
 #[tokio::test(flavor = "multi_thread")]
 async fn village_hub_receives_grants_of_accounts_assigned_to_it() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (dir, home) = new_home();
     let gateway = Running::start(&home).await;
     let ((villager, account), status) = gateway
         .with(|api| {
@@ -183,8 +180,7 @@ async fn village_hub_receives_grants_of_accounts_assigned_to_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn dialled_peer_stays_connected_until_its_address_is_disallowed() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (dir, home) = new_home();
     let gateway = Running::start(&home).await;
     let (other, _listener, task) = Daemon::start(Config {
         network: home.network().unwrap(),
@@ -229,9 +225,7 @@ async fn dialled_peer_stays_connected_until_its_address_is_disallowed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn listed_node_gets_all_records_only_as_an_archive_node() {
-    let parent = tempfile::tempdir().unwrap();
-    let dir = parent.path().join("bank");
-    command_line::init(&dir);
+    let (parent, dir) = new_bank();
     let signing = SecretKey::from_seed(&[53; 32]);
     let author = AuthorId { bank: hundi_ledger::id::BankNumber(1), key: signing.public() };
     let (archive, _listener, task) = Daemon::start(Config {
@@ -277,9 +271,7 @@ async fn listed_node_gets_all_records_only_as_an_archive_node() {
 
 #[test]
 fn startup_compares_all_records_only_without_sync_cursor() {
-    let parent = tempfile::tempdir().unwrap();
-    let dir = parent.path().join("bank");
-    command_line::init(&dir);
+    let (parent, dir) = new_bank();
     // Runs the gateway once, and returns the number of full record comparisons logged so far.
     let run = |seed: u8| {
         let process = spawn_with(&dir, &[], &[("RUST_LOG", "hundi_gateway_runtime::bank=info")]);

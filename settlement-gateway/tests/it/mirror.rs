@@ -11,7 +11,7 @@ mod setup;
 mod stall;
 
 use crate::client::Api;
-use crate::command_line::{command, connect, fails, init, json, spawn, spawn_with};
+use crate::command_line::{command, connect, fails, init, json, lose_stores, spawn, spawn_with};
 use crate::gateway::restore_check::compare_rows;
 use crate::gateway::{audited, balance, device, open, until};
 use hundi_kit::process::Process;
@@ -264,8 +264,7 @@ fn rebuild_without_mirror_records_debt_and_lists_staff_tasks() {
 
     // The second time, the operations file also has the first rebuild's postings.
     for is_last in [false, true] {
-        ["journal", "store"].iter().for_each(|it| fs::remove_dir_all(dir.join(it)).unwrap());
-        fs::remove_file(dir.join("register.sqlite")).unwrap();
+        lose_stores(&dir);
         json(&dir, &["rebuild", "--from-backup", backup.to_str().unwrap()]);
         let (exit, rebuilt) = report(&dir, &["rebuild", "--operations", setting[0].1]);
         assert_eq!((exit, &rebuilt["stopped"]), (Some(1), &json!(false)), "{rebuilt}");

@@ -1,6 +1,6 @@
 //! The gateway notifies phones of payments that they received while offline.
 
-use crate::gateway::{Running, init, open, until};
+use crate::gateway::{Running, new_home, open, until};
 use hundi_gateway_storage::journal::JournalStore;
 use hundi_gateway_storage::journal::embedded::Embedded;
 use hundi_gateway_storage::paths::journal_dir;
@@ -95,8 +95,7 @@ fn cursor(home: &Home, device: &Person) -> Option<Cursor> {
 #[tokio::test(flavor = "multi_thread")]
 async fn offline_payee_learns_of_all_payments_even_after_gateway_restart() {
     crate::gateway::keep_in_directory();
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (dir, home) = new_home();
     let gateway = Running::start(&home).await;
     let (mut payer, payee) = gateway
         .with(|api| (open(api, "Asha", PAYER, 1_000, 900).0, open(api, "Binu", PAYEE, 500, 500).0))
@@ -128,8 +127,7 @@ async fn offline_payee_learns_of_all_payments_even_after_gateway_restart() {
 #[tokio::test(flavor = "multi_thread")]
 async fn phone_reported_lost_gets_no_payment_notifications() {
     crate::gateway::keep_in_directory();
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (dir, home) = new_home();
     let gateway = Running::start(&home).await;
     let (mut payer, payee) = gateway
         .with(|api| (open(api, "Asha", PAYER, 1_000, 900).0, open(api, "Binu", PAYEE, 500, 500).0))

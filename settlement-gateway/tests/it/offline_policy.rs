@@ -4,7 +4,7 @@
 use crate::client::Api;
 use crate::desk::newcomers::join;
 use crate::gateway::{
-    DAY, Setup, advance, at_a_bank, audited, balance, device, init, replica, until,
+    DAY, Running, Setup, advance, at_a_bank, audited, balance, device, new_home, replica, until,
 };
 use hundi_gateway_runtime::config::rails::Rails;
 use hundi_ledger::id::Serial;
@@ -347,11 +347,9 @@ fn grants_predating_guardianship_follow_old_rules_and_allow_online_payments() {
     });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn clock_skew_neither_increases_delegate_reserve_nor_blocks_revocation() {
-    let (gateway, public) = Setup::default().start_new().await;
-    let clock = gateway.clock.clone();
-    let test = gateway.with(move |bank| {
+#[test]
+fn clock_skew_neither_increases_delegate_reserve_nor_blocks_revocation() {
+    Setup::default().run_with(|Running { api: bank, clock, .. }, public| {
         let skew = |days: i64| clock.offset().unwrap().set_skew(days * DAY.cast_signed());
         let mut family = Family::new(bank, &public);
         family.link("delegations", &caps(2_000, 5_000, 2_000));
@@ -372,15 +370,12 @@ async fn clock_skew_neither_increases_delegate_reserve_nor_blocks_revocation() {
         assert_eq!(asha.read(&family.path)["offline"]["reserved_minor"], 1_300);
         audited(bank);
     });
-    test.await;
-    gateway.stop().await;
 }
 
 /// Needs PostgreSQL, so it only has an effect in the suite `postgres-api`.
 #[tokio::test(flavor = "multi_thread")]
 async fn two_gateways_enrol_and_fund_one_delegate_key() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (_dir, home) = new_home();
     let Some(replica) = replica(&home).await else { return };
     let (first, public) = Setup::default().start(&home).await;
     let linked = first.with(move |bank| {

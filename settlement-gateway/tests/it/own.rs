@@ -3,7 +3,7 @@
 
 use crate::client::Api;
 use crate::counter::customer;
-use crate::gateway::{Running, Setup, audited, balance, init, until};
+use crate::gateway::{Setup, audited, balance, new_home, until};
 use serde_json::{Value, json};
 use std::thread;
 
@@ -27,12 +27,10 @@ fn holds(bank: &Api, account: &str, minor: u64) {
     until(bank, &format!("/v1/accounts/{account}"), |it| it["balance_minor"] == minor);
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn sweep_and_top_up_rules_apply_and_survive_restart() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
-    let (gateway, people) = Setup::default().start(&home).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn sweep_and_top_up_rules_apply_and_survive_restart() {
+    let (_dir, home) = new_home();
+    let (purse, savings) = Setup::default().run_at(&home, |bank, people| {
         let (asha, purse) = customer(bank, &people, "Asha", "+91 98765 43210", 100_000);
         let (ravi, shop) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
         assert_eq!(ravi.post("/v1/rules", &rule(&shop, "above", 1, &purse)).0, 404);
@@ -92,11 +90,8 @@ async fn sweep_and_top_up_rules_apply_and_survive_restart() {
         audited(bank);
         (purse, savings)
     });
-    let (purse, savings) = asked.await;
-    gateway.stop().await;
 
-    let gateway = Running::start(&home).await;
-    let asked = gateway.with(move |bank| {
+    Setup::default().run_at(&home, |bank, _| {
         let path = format!("/v1/accounts/{purse}/fund");
         bank.ok(&path, &json!({ "amount_minor": 45_000 }));
         holds(bank, &savings, 10_000);
@@ -109,8 +104,6 @@ async fn sweep_and_top_up_rules_apply_and_survive_restart() {
         thread::sleep(std::time::Duration::from_secs(2));
         assert_eq!(balance(bank, &purse), 60_001);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! A slow audit: the command waits, prints a notice and does not open the running gateway's
 //! journal.
 
-use crate::command_line::{command, init};
+use crate::command_line::{command, new_bank};
 use hundi_gateway_types::dto::books::Audit;
 use hundi_node::home::Home;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -30,9 +30,7 @@ fn answer(mut stream: TcpStream, json: &str) {
 
 #[test]
 fn audit_command_waits_for_slow_gateway_without_opening_journal() {
-    let parent = tempfile::tempdir().unwrap();
-    let dir = parent.path().join("bank");
-    init(&dir);
+    let (_parent, dir) = new_bank();
     let gateway = Silent(TcpListener::bind("127.0.0.1:0").unwrap());
     Home::open(&dir).unwrap().announce_api(gateway.0.local_addr().unwrap()).unwrap();
     let audit = || -> Child {

@@ -1,7 +1,7 @@
 //! A payout pays each member once, whatever happens to the file or to the gateway.
 
 use crate::client::Api;
-use crate::command_line::{command, connect, fails, init, json, spawn};
+use crate::command_line::{command, connect, fails, init, json, lose_stores, spawn};
 use crate::desk::{agree, deed, member};
 use crate::events::text;
 use crate::gateway::{DAY, advance, audited, balance, until};
@@ -250,10 +250,7 @@ fn tellers_first_phone_number_routes_no_wages_until_approved() {
 }
 
 fn lose_and_rebuild(dir: &Path, backup: &str) {
-    ["journal", "store"].iter().for_each(|it| fs::remove_dir_all(dir.join(it)).unwrap());
-    for end in ["", "-wal", "-shm"] {
-        drop(fs::remove_file(dir.join(format!("register.sqlite{end}"))));
-    }
+    lose_stores(dir);
     json(dir, &["rebuild", "--from-backup", backup]);
     json(dir, &["rebuild"]);
 }

@@ -2,7 +2,9 @@
 //! `rebuild` recovers the missing data.
 
 use crate::client::Api;
-use crate::command_line::{command, connect, copy, init, json, spawn, spawn_with, unused};
+use crate::command_line::{
+    command, connect, copy, init, json, lose_stores, new_bank, spawn, spawn_with, unused,
+};
 use crate::covers::{claim, provision};
 use crate::gateway::{audited, balance, open, set_midday_zone, until};
 use hundi_kit::files::write_stub_wallet;
@@ -104,13 +106,8 @@ fn lost_journal_is_rebuilt_from_exported_records() {
     // Simulate losing everything except the keys.
     let kept = file(parent.path(), "kept", &[&little.handed_in[..], &records].concat());
     copy(&dir, &lost);
-    let lose_all = || {
-        for gone in ["journal", "store"] {
-            std::fs::remove_dir_all(dir.join(gone)).unwrap();
-        }
-        std::fs::remove_file(dir.join("register.sqlite")).unwrap();
-    };
-    lose_all();
+
+    lose_stores(&dir);
     let rebuilt = json(&dir, &["rebuild", &kept, "--accounts", accounts.to_str().unwrap()]);
     assert_eq!(rebuilt["missing"], json!([]));
     let again = json(&dir, &["rebuild", &kept, "--accounts", accounts.to_str().unwrap()]);
@@ -130,7 +127,7 @@ fn lost_journal_is_rebuilt_from_exported_records() {
     assert_eq!(process.terminate().unwrap(), Some(0));
 
     // Rebuilding from the bank's own journal reproduces it exactly.
-    lose_all();
+    lose_stores(&dir);
     let mark = lost.join("journal").join("original");
     assert!(mark.exists());
     let copied = json(&dir, &["rebuild", "--from-journal", lost.to_str().unwrap()]);
@@ -171,9 +168,7 @@ fn had(day: &Value, which: &str) -> [u64; 3] {
 
 #[test]
 fn rebuild_keeps_closed_days_and_does_not_recount_payments() {
-    let parent = tempfile::tempdir().unwrap();
-    let dir = parent.path().join("bank");
-    init(&dir);
+    let (parent, dir) = new_bank();
     set_midday_zone(&dir);
     let process = spawn(&dir);
     let api = connect(&dir);
@@ -203,10 +198,7 @@ fn rebuild_keeps_closed_days_and_does_not_recount_payments() {
     accounts["days"] = json!([closed]);
     std::fs::write(&file, accounts.to_string()).unwrap();
     let kept = self::file(parent.path(), "kept", &[&little.handed_in[..], &records].concat());
-    for gone in ["journal", "store"] {
-        std::fs::remove_dir_all(dir.join(gone)).unwrap();
-    }
-    std::fs::remove_file(dir.join("register.sqlite")).unwrap();
+    lose_stores(&dir);
     // Simulate a first rebuild that recorded what it would recover, but was killed before its
     // journal was durable.
     command(&dir, &["rebuild"]).output().unwrap();
@@ -450,9 +442,7 @@ fn transfers_made_after_backup_are_recovered_from_operations_file() {
 
 #[test]
 fn restored_command_halts_bank_until_resumed() {
-    let parent = tempfile::tempdir().unwrap();
-    let dir = parent.path().join("bank");
-    init(&dir);
+    let (_parent, dir) = new_bank();
     assert_eq!(spawn(&dir).terminate().unwrap(), Some(0));
     json(&dir, &["restored"]);
     let process = spawn(&dir);
@@ -470,9 +460,7 @@ fn restored_command_halts_bank_until_resumed() {
 
 #[test]
 fn balances_and_statements_can_be_queried_for_any_date() {
-    let parent = tempfile::tempdir().unwrap();
-    let dir = parent.path().join("bank");
-    init(&dir);
+    let (_parent, dir) = new_bank();
     let process = spawn(&dir);
     let api = connect(&dir);
     let mut little = Little::open(&api);

@@ -2,7 +2,7 @@
 //! from a data directory or a backup, and the state of later journal formats is preserved.
 
 use crate::client::Api;
-use crate::command_line::{command, json};
+use crate::command_line::{command, json, lose_stores};
 use crate::desk::{agree, deed, member};
 use crate::events::text;
 use crate::gateway::{
@@ -42,34 +42,34 @@ pub fn extract(archive: &Path) -> tempfile::TempDir {
     into
 }
 
-/// Starts a release's stored bank, with the clock set to the time when it was stored.
-async fn start(release: &Path, dir: &Path) -> (Running, Api, Value) {
-    let stored: Value =
-        serde_json::from_slice(&fs::read(release.join("holds.json")).unwrap()).unwrap();
-    let (gateway, people) = start_at(stored["time"].as_i64().unwrap(), dir).await;
-    (gateway, people, stored)
+fn stored(release: &Path) -> Value {
+    serde_json::from_slice(&fs::read(release.join("holds.json")).unwrap()).unwrap()
 }
 
-async fn start_at(time: i64, dir: &Path) -> (Running, Api) {
-    let (gateway, people) = start_stopped(time, dir).await;
-    gateway.with(|bank| bank.ok("/v1/resume", &json!({}))).await;
-    (gateway, people)
-}
-
-async fn start_stopped(time: i64, dir: &Path) -> (Running, Api) {
+/// Runs `test` against a stored bank, which starts stopped, with the clock set to `time`.
+fn run_stopped(time: i64, dir: &Path, test: impl FnOnce(&Running, Api)) {
     let clock = Clock::movable();
     clock.offset().unwrap().set_skew(time - clock.now().cast_signed());
     keep_in_directory();
     Setup { desk: BackOffice::default(), compat: Some("payapp"), clock, ..Setup::default() }
-        .start(&Home::open(dir).unwrap())
-        .await
+        .run_in(&Home::open(dir).unwrap(), Box::new(test));
+}
+
+/// Like [`run_stopped`], but resumes the bank first.
+fn run(time: i64, dir: &Path, test: impl FnOnce(&Api, Api)) {
+    run_stopped(time, dir, |gateway, people| {
+        gateway.api.ok("/v1/resume", &json!({}));
+        test(&gateway.api, people);
+    });
 }
 
 /// Pays out each of the stored bank's escrow holds, and checks the results.
-async fn every_hold_pays(release: &Path, dir: &Path) {
-    let (gateway, people, stored) = start(release, dir).await;
-    let app = App::at(gateway.earlier.as_ref().unwrap());
-    let paid = gateway.with(move |bank| {
+fn every_hold_pays(release: &Path, dir: &Path) {
+    let stored = stored(release);
+    let time = stored["time"].as_i64().unwrap();
+    run_stopped(time, dir, |Running { api: bank, earlier, .. }, people| {
+        let app = App::at(earlier.as_ref().unwrap());
+        bank.ok("/v1/resume", &json!({}));
         assert_eq!(bank.read("/v1/upgrade")["is_pending"], false);
         // The fixtures list the holds without the standard fields, and call their `id` `account`.
         let mut holds = bank.read("/v1/holds");
@@ -90,43 +90,44 @@ async fn every_hold_pays(release: &Path, dir: &Path) {
         assert_eq!(take(0, "code").1["code"], "voucher-had");
         assert_eq!([take(1, "code").0, take(2, "short_code").0], [200; 2]);
         bank.ok(&format!("/v1/reviews/{}/clear", text(&stored["review"])), &json!({}));
-        let login = people.ok("/v1/logins", &json!({ "phone": stored["share"]["phone"], "password": stored["password"] }));
+        let login = people.ok(
+            "/v1/logins",
+            &json!({ "phone": stored["share"]["phone"], "password": stored["password"] }),
+        );
         let accept = format!("/v1/requests/{}/accept", text(&stored["share"]["request"]));
         people.with_token(text(&login["token"])).ok(&accept, &json!({}));
         let chai = app.login("chai@example.org", text(&stored["password"]));
         chai.post("/api/sync/transactions", &json!({ "transactions": [stored["token"]] }));
 
-        let balances = ["asha", "ravi", "meena", "shop", "chai"].map(|it| balance(bank, text(&stored["accounts"][it])));
+        let balances = ["asha", "ravi", "meena", "shop", "chai"]
+            .map(|it| balance(bank, text(&stored["accounts"][it])));
         assert_eq!(balances, [270_500, 99_800, 99_700, 230_000, 5_000]);
         audited(bank);
     });
-    paid.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[test]
 #[ignore = "quick: needs xz"]
-async fn holds_in_old_release_data_directory_still_pay_out() {
+fn holds_in_old_release_data_directory_still_pay_out() {
     for release in releases() {
         let unpacked = unpack(&release);
-        every_hold_pays(&release, &unpacked.path().join("bank")).await;
+        every_hold_pays(&release, &unpacked.path().join("bank"));
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[test]
 #[ignore = "quick: needs xz"]
-async fn holds_in_old_release_backup_still_pay_out() {
+fn holds_in_old_release_backup_still_pay_out() {
     for release in releases() {
         let unpacked = unpack(&release);
         let [dir, backup] = ["bank", "backup"].map(|it| unpacked.path().join(it));
-        ["journal", "store"].iter().for_each(|gone| fs::remove_dir_all(dir.join(gone)).unwrap());
-        fs::remove_file(dir.join("register.sqlite")).unwrap();
+        lose_stores(&dir);
         json(&dir, &["rebuild", "--from-backup", backup.to_str().unwrap()]);
         let operations = unpacked.path().join("operations");
         let dry_run =
             json(&dir, &["rebuild", "--dry-run", "--operations", operations.to_str().unwrap()]);
         assert_eq!([&dry_run["missing"], &dry_run["frozen_holds"]], [&json!([]); 2]);
-        every_hold_pays(&release, &dir).await;
+        every_hold_pays(&release, &dir);
     }
 }
 
@@ -136,9 +137,9 @@ fn format_1() -> PathBuf {
     releases().into_iter().find(|it| it.ends_with("2026-12-27")).unwrap()
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[test]
 #[ignore = "quick: needs xz"]
-async fn holds_with_lost_terms_pay_out_after_database_restore() {
+fn holds_with_lost_terms_pay_out_after_database_restore() {
     let unpacked = unpack(&format_1());
     let [dir, backup] = ["bank", "backup"].map(|it| unpacked.path().join(it));
     fs::remove_file(dir.join("register.sqlite")).unwrap();
@@ -148,28 +149,25 @@ async fn holds_with_lost_terms_pay_out_after_database_restore() {
         (rebuilt.status.code(), report["frozen_holds"].as_array().unwrap().len()),
         (Some(1), 4)
     );
-    let (gateway, _, stored) = start(&format_1(), &dir).await;
+    let stored = stored(&format_1());
     let voucher =
         json!({ "account": stored["accounts"]["shop"], "code": stored["vouchers"][1]["code"] });
-    assert_eq!(
-        gateway.with(move |bank| bank.post("/v1/vouchers/take", &voucher)).await.1["code"],
-        "voucher-frozen"
-    );
-    gateway.stop().await;
+    run(stored["time"].as_i64().unwrap(), &dir, |bank, _| {
+        assert_eq!(bank.post("/v1/vouchers/take", &voucher).1["code"], "voucher-frozen");
+    });
     let report = json(&dir, &["rebuild", "--register", backup.to_str().unwrap()]);
     assert_eq!([&report["frozen_holds"], &report["unnamed_accounts"]], [&json!([]); 2]);
     assert!(["people.part-wal", "people.part-shm"].iter().all(|it| !dir.join(it).exists()));
-    every_hold_pays(&format_1(), &dir).await;
+    every_hold_pays(&format_1(), &dir);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[test]
 #[ignore = "quick: needs xz"]
-async fn frozen_holds_never_expire_and_need_two_admins_to_void() {
+fn frozen_holds_never_expire_and_need_two_admins_to_void() {
     let unpacked = unpack(&format_1());
     let dir = unpacked.path().join("bank");
     fs::remove_file(dir.join("register.sqlite")).unwrap();
-    let (gateway, ..) = start(&format_1(), &dir).await;
-    let voided = gateway.with(|bank| {
+    run(stored(&format_1())["time"].as_i64().unwrap(), &dir, |bank, _| {
         advance(bank, 40 * DAY);
         assert_eq!(bank.read("/v1/status")["frozen_holds"], 4);
         assert_eq!(bank.post("/v1/holds/686f6c643a2000000000000000000000/void", &json!({})).0, 404);
@@ -188,17 +186,14 @@ async fn frozen_holds_never_expire_and_need_two_admins_to_void() {
         assert_eq!(bank.read("/v1/status")["frozen_holds"], 0);
         audited(bank);
     });
-    voided.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[test]
 #[ignore = "quick: needs xz"]
-async fn journal_format_3_bank_keeps_aliases_and_policies() {
+fn journal_format_3_bank_keeps_aliases_and_policies() {
     const STORED_AT: i64 = 1_798_446_600;
     let unpacked = extract(&format_1().with_file_name("2026-12-28-format-3").join("family.tar.xz"));
-    let (gateway, people) = start_at(STORED_AT, &unpacked.path().join("bank")).await;
-    let checked = gateway.with(move |bank| {
+    run(STORED_AT, &unpacked.path().join("bank"), |bank, people| {
         let [asha, minor] = ["98765 43210", "98765 43212"].map(|phone| {
             let login = json!({ "phone": phone, "password": "correct horse battery staple" });
             people.with_token(text(&people.ok("/v1/logins", &login)["token"]))
@@ -217,22 +212,18 @@ async fn journal_format_3_bank_keeps_aliases_and_policies() {
         assert_eq!(cancelled["returned_minor"], 0, "it stays funded for offline shops");
         audited(bank);
     });
-    checked.await;
-    gateway.stop().await;
 }
 
-async fn start_format_4() -> (tempfile::TempDir, Running, Api) {
+fn at_format_4(test: impl FnOnce(&Api, Api)) {
     const STORED_AT: i64 = 1_798_458_960;
     let unpacked = extract(&format_1().with_file_name("2026-12-28-format-4").join("orders.tar.xz"));
-    let (gateway, people) = start_at(STORED_AT, &unpacked.path().join("bank")).await;
-    (unpacked, gateway, people)
+    run(STORED_AT, &unpacked.path().join("bank"), test);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[test]
 #[ignore = "quick: needs xz"]
-async fn journal_format_4_bank_keeps_its_orders() {
-    let (_unpacked, gateway, people) = start_format_4().await;
-    let checked = gateway.with(move |bank| {
+fn journal_format_4_bank_keeps_its_orders() {
+    at_format_4(|bank, people| {
         let [asha, shop] = ["98765 43210", "98765 43211"].map(|phone| {
             let login = json!({ "phone": phone, "password": "correct horse battery staple" });
             people.with_token(text(&people.ok("/v1/logins", &login)["token"]))
@@ -255,15 +246,12 @@ async fn journal_format_4_bank_keeps_its_orders() {
         assert_eq!([&links[0]["status"], &links[1]["status"]], ["inactive", "active"]);
         audited(bank);
     });
-    checked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[test]
 #[ignore = "quick: needs xz"]
-async fn terminal_with_name_in_its_grant_is_still_paid() {
-    let (_unpacked, gateway, people) = start_format_4().await;
-    let checked = gateway.with(move |bank| {
+fn terminal_with_name_in_its_grant_is_still_paid() {
+    at_format_4(|bank, people| {
         let network = bank.read("/v1/status")["network"].as_str().unwrap().parse().unwrap();
         let records = container::decode(&bank.download("/v1/records")).unwrap().items;
         let named = records.iter().find_map(|it| match Item::decode(&network, it).unwrap() {
@@ -281,50 +269,40 @@ async fn terminal_with_name_in_its_grant_is_still_paid() {
         assert_eq!(sale.show(&[&sale.sign(&mut payer, 1_000)]), "paid");
         audited(bank);
     });
-    checked.await;
-    gateway.stop().await;
 }
 
 /// The fixture is a copy, so its bank is stopped.
-#[tokio::test(flavor = "multi_thread")]
+#[test]
 #[ignore = "quick: needs xz"]
-async fn stopped_bank_takes_a_pause_and_upgrades_when_it_resumes() {
+fn stopped_bank_takes_a_pause_and_upgrades_when_it_resumes() {
     let unpacked = unpack(&format_1());
-    let stored: Value =
-        serde_json::from_slice(&fs::read(format_1().join("holds.json")).unwrap()).unwrap();
+    let stored = stored(&format_1());
     let (dir, time) = (unpacked.path().join("bank"), stored["time"].as_i64().unwrap());
     let account = format!("/v1/accounts/{}", text(&stored["accounts"]["asha"]));
-    let (gateway, _) = start_stopped(time, &dir).await;
-    let pause = format!("{account}/pause");
-    let resumed = gateway.with(move |bank| {
-        bank.ok(&pause, &json!({}));
+    run_stopped(time, &dir, |Running { api: bank, .. }, _| {
+        bank.ok(&format!("{account}/pause"), &json!({}));
         assert_eq!(bank.post("/v1/upgrade", &json!({})).1["code"], "bank-stopped");
         assert_eq!(bank.read("/v1/upgrade")["format"], 1);
         bank.ok("/v1/resume", &json!({}));
         assert_eq!(bank.read("/v1/upgrade")["is_pending"], false);
     });
-    resumed.await;
-    gateway.stop().await;
 
     // Only the journal can bring the pause back.
     fs::remove_file(dir.join("register.sqlite")).unwrap();
-    let (gateway, _) = start_at(time, &dir).await;
-    let details = gateway.with(move |bank| bank.read(&format!("{account}/details"))).await;
-    assert_eq!(details["paused"]["by"], "bank");
-    gateway.stop().await;
+    run(time, &dir, |bank, _| {
+        assert_eq!(bank.read(&format!("{account}/details"))["paused"]["by"], "bank");
+    });
 }
 
 /// The stored bank has a cash debt of 3,200 and a reversed deposit of 99,700, both partly collected,
 /// and a deposit of 300 under the idempotency key `slip 7`.
-#[tokio::test(flavor = "multi_thread")]
+#[test]
 #[ignore = "quick: needs xz"]
-async fn journal_format_13_bank_keeps_its_debts_and_idempotency_keys() {
+fn journal_format_13_bank_keeps_its_debts_and_idempotency_keys() {
     let unpacked = extract(&format_1().with_file_name("2027-01-05-format-13").join("debts.tar.xz"));
     let stored = fs::read(unpacked.path().join("debts.json")).unwrap();
     let stored: Value = serde_json::from_slice(&stored).unwrap();
-    let (gateway, _) =
-        start_at(stored["time"].as_i64().unwrap(), &unpacked.path().join("bank")).await;
-    let checked = gateway.with(move |bank| {
+    run(stored["time"].as_i64().unwrap(), &unpacked.path().join("bank"), |bank, _| {
         for (debtor, owed) in [("cash_debtor", 3_200), ("external_debtor", 99_700)] {
             let account = format!("/v1/accounts/{}", text(&stored[debtor]));
             until(bank, &account, |it| it["owes_minor"] == owed);
@@ -344,6 +322,4 @@ async fn journal_format_13_bank_keeps_its_debts_and_idempotency_keys() {
         assert_eq!(balance(bank, text(account)), 200);
         audited(bank);
     });
-    checked.await;
-    gateway.stop().await;
 }

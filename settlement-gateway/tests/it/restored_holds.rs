@@ -1,6 +1,6 @@
 //! Recovery, from the operations file, of escrow holds created after the last backup.
 
-use crate::command_line::{command, connect, init, json, spawn};
+use crate::command_line::{command, connect, init, json, lose_stores, spawn};
 use crate::events::text;
 use crate::gateway::{audited, balance, until};
 use serde_json::json;
@@ -40,10 +40,7 @@ fn vouchers_need_writable_operations_file_and_survive_restore() {
     let printed = bank.ok(&print, &json!({}));
     process.kill().unwrap();
 
-    ["journal", "store"].iter().for_each(|gone| fs::remove_dir_all(dir.join(gone)).unwrap());
-    ["", "-wal", "-shm"]
-        .iter()
-        .for_each(|end| drop(fs::remove_file(dir.join(format!("register.sqlite{end}")))));
+    lose_stores(&dir);
     json(&dir, &["rebuild", "--from-backup", backup]);
     let too_early = spawn(&dir);
     let refused = connect(&dir).post(

@@ -2,7 +2,7 @@
 //! with money missing.
 
 use crate::client::Api;
-use crate::command_line::{command, connect, copy, init, json, json_with, spawn_with};
+use crate::command_line::{command, connect, copy, init, json, json_with, lose_stores, spawn_with};
 use crate::counter::customer;
 use crate::events::{all, text};
 use crate::gateway::{balance, open, until};
@@ -82,14 +82,6 @@ impl Restored {
             assert_eq!(balance(api, &self.account), self.paid_in, "{order}: {status}");
         }
         goes_on
-    }
-
-    /// Deletes all of the bank's data except its keys and configuration.
-    fn lose_all(&self) {
-        for gone in ["journal", "store"] {
-            fs::remove_dir_all(self.bank().join(gone)).unwrap();
-        }
-        fs::remove_file(self.bank().join("register.sqlite")).unwrap();
     }
 
     fn rebuild(&self, more: &[&str]) -> Option<i32> {
@@ -172,7 +164,7 @@ fn restore_recovers_grants_issued_after_backup() {
     };
     assert_eq!(held(&api), [200, 790]);
     assert_eq!(process.terminate().unwrap(), Some(0));
-    bank.lose_all();
+    lose_stores(&bank.bank());
     json(&dir, &["rebuild", "--from-backup", file.to_str().unwrap()]);
     let operations = bank.operations();
     let rebuilt = json(&dir, &["rebuild", "--operations", operations.to_str().unwrap()]);
@@ -196,7 +188,7 @@ fn rebuild_asks_to_repeat_freezes_only_without_signed_records() {
         json(&dir, &["backup", file.to_str().unwrap()]);
         connect(&dir).ok("/v1/freezes", &json!({ "author": author }));
         assert_eq!(process.terminate().unwrap(), Some(0));
-        bank.lose_all();
+        lose_stores(&bank.bank());
         if !has_records {
             fs::remove_file(bank.path("disk/operations.records")).unwrap();
         }
@@ -282,7 +274,7 @@ impl Restored {
                 copy(&bank, &self.path("moved"));
                 copy(&self.path("moved"), &bank);
             }
-            "Restore a backup" | "Rebuild without a backup" => self.lose_all(),
+            "Restore a backup" | "Rebuild without a backup" => lose_stores(&self.bank()),
             other => panic!("nobody knows what {other:?} is about"),
         }
         if heading == "Accept data loss" {
@@ -491,7 +483,7 @@ fn live_backup_restores_to_halted_bank() {
     bank.pay_in(7);
     let events = api.read("/v1/status")["events"].clone();
     assert_eq!(process.terminate().unwrap(), Some(0));
-    bank.lose_all();
+    lose_stores(&bank.bank());
     let from = ["rebuild", "--from-backup", file.to_str().unwrap()];
     assert_eq!(json(&dir, &from)["stopped"], true);
     let process = bank.start(true);
@@ -506,7 +498,7 @@ fn live_backup_restores_to_halted_bank() {
 
     // A backup taken while the gateway is stopped is complete. A truncated backup is rejected.
     backup();
-    bank.lose_all();
+    lose_stores(&bank.bank());
     let whole = fs::read(&file).unwrap();
     fs::write(&file, &whole[..whole.len() / 3]).unwrap();
     assert_eq!(command(&dir, &from).status().unwrap().code(), Some(2));
@@ -559,8 +551,7 @@ fn restore_keeps_retries_idempotent_and_notifies_customers() {
     };
     assert_eq!(refund("before"), 10);
     assert_eq!(process.terminate().unwrap(), Some(0));
-    ["journal", "store"].iter().for_each(|gone| fs::remove_dir_all(dir.join(gone)).unwrap());
-    fs::remove_file(dir.join("register.sqlite")).unwrap();
+    lose_stores(&dir);
     json(&dir, &["rebuild", "--from-backup", backup]);
     json(&dir, &["rebuild", "--operations", operations]);
 

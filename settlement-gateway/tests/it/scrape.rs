@@ -2,7 +2,7 @@
 //! log, and neither contains names or amounts.
 
 use crate::client::Api;
-use crate::command_line::{connect, init, json, spawn_with, unused};
+use crate::command_line::{connect, json, new_bank, spawn_with, unused};
 use hundi_kit::http::agent;
 use hundi_kit::wait::wait_until;
 use hundi_node::container;
@@ -78,9 +78,7 @@ fn customer(dir: &Path, api: &Api, seed: u8, more: &[&str]) -> Person {
 
 #[test]
 fn metrics_are_exact_and_contain_no_personal_data() {
-    let parent = tempfile::tempdir().unwrap();
-    let dir = parent.path().join("bank");
-    init(&dir);
+    let (_parent, dir) = new_bank();
     let monitoring = unused();
     let flags = ["--monitoring", &monitoring, "--log-format", "json", "--log-levels", LEVELS];
     let process = spawn_with(&dir, &flags, &[]);

@@ -6,7 +6,7 @@ use crate::command_line;
 use crate::counter::{PASSWORD, code, customer};
 use crate::devices::ask_by;
 use crate::events::text;
-use crate::gateway::{DAY, Setup, advance, device, init, keep_in_directory, open};
+use crate::gateway::{DAY, Setup, advance, device, keep_in_directory, new_home, open};
 use hundi_gateway_types::base::clock::Clock;
 use hundi_people::Person;
 use serde_json::{Value, json};
@@ -251,8 +251,7 @@ fn tills_have_unique_names_and_are_archivable_and_private() {
 #[tokio::test(flavor = "multi_thread")]
 async fn rebuild_does_not_count_yesterdays_sales_today() {
     keep_in_directory();
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (dir, home) = new_home();
     let [backup, export] = ["backup", "export"].map(|it| dir.path().join(it).display().to_string());
     let yesterday = Clock::movable();
     yesterday.offset().unwrap().set_skew(-DAY.cast_signed());

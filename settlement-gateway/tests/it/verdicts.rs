@@ -1,15 +1,13 @@
 //! Staff can see why a payee's phone refused a payment, from the reason in its signed receipt.
 
-use crate::gateway::{Running, audited, init, open};
+use crate::gateway::{Setup, audited, open};
 use hundi_ledger::record::receipt::PayeeVerdict::{RefusedDeclined, RefusedRequest};
 use serde_json::{Value, json};
 
 /// Covers both arrival orders: the payment first, and the refusal first.
-#[tokio::test(flavor = "multi_thread")]
-async fn staff_see_why_payee_refused_payment() {
-    let dir = tempfile::tempdir().unwrap();
-    let gateway = Running::start(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(|api| {
+#[test]
+fn staff_see_why_payee_refused_payment() {
+    Setup::default().run(|api, _| {
         let (mut asha, _) = open(api, "Asha", 11, 10_000, 5_000);
         let (ravi, _) = open(api, "Ravi", 12, 1_000, 500);
         let [paid, late, early] = [100, 200, 300].map(|minor| asha.pay(&ravi, minor));
@@ -29,6 +27,4 @@ async fn staff_see_why_payee_refused_payment() {
         assert_eq!(said, expected);
         audited(api);
     });
-    asked.await;
-    gateway.stop().await;
 }

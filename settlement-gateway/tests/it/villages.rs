@@ -4,7 +4,7 @@
 use crate::client::Api;
 use crate::command_line::{command, connect, init as init_bank, json as run, spawn};
 use crate::covers::provision;
-use crate::gateway::{DAY, Running, Setup, advance, audited, balance, init, open};
+use crate::gateway::{DAY, Running, Setup, advance, audited, balance, init, new_home, open};
 use crate::mail::news;
 use hundi_gateway_types::base::time_zone::Zone;
 use hundi_kit::files::configure;
@@ -322,8 +322,7 @@ fn villages_and_boxes_are_ranked_by_their_first_deadline() {
 
 #[test]
 fn contact_of_a_shop_that_only_receives_counts_and_survives_a_restart() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (_dir, home) = new_home();
     let contact = |bank: &Api| bank.read("/v1/villages/Amla")["village"]["last_contact"].take();
     let mut noted = Value::Null;
     let test = |gateway: &Running, people: Api| {

@@ -1,7 +1,7 @@
 //! Health, status and metrics report a store that refuses writes, even without traffic, until it
 //! recovers. The full-disk case is in `testnet/tests/it/full_disk.rs`.
 
-use crate::command_line::{connect, init, spawn};
+use crate::command_line::{connect, new_bank, spawn};
 use crate::gateway::until;
 use hundi_gateway_storage::paths::db_file;
 use hundi_node::home::Home;
@@ -10,9 +10,7 @@ use serde_json::json;
 
 #[test]
 fn unwritable_customer_database_fails_readiness_until_it_recovers() {
-    let parent = tempfile::tempdir().unwrap();
-    let dir = parent.path().join("bank");
-    init(&dir);
+    let (_parent, dir) = new_bank();
     let process = spawn(&dir);
     let api = connect(&dir);
     assert_eq!(api.get("/ready"), (200, json!({ "ready": true })));

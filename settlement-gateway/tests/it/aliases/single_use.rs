@@ -4,7 +4,7 @@ use super::{create, customers, pay, preview, rotate, try_create};
 use crate::client::Api;
 use crate::counter::PASSWORD;
 use crate::events::text;
-use crate::gateway::{Setup, audited, balance, init, replica};
+use crate::gateway::{Setup, audited, balance};
 use serde_json::{Value, json};
 use std::thread;
 
@@ -14,18 +14,9 @@ fn race(both: [&Api; 2], call: impl Fn(&Api) -> Value + Sync) -> [Value; 2] {
 }
 
 /// In the suite `postgres-api`, each payer uses a different gateway.
-#[tokio::test(flavor = "multi_thread")]
-async fn exactly_one_customer_wins_race_for_alias() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
-    let replica = replica(&home).await;
-    let (first, public) = Setup::default().start(&home).await;
-    let second = match replica {
-        None => None,
-        Some(replica) => Some(Setup::default().start(&replica).await),
-    };
-    let other = second.as_ref().map_or(&public, |(_, it)| it).clone();
-    let test = first.with(move |bank| {
+#[test]
+fn exactly_one_customer_wins_race_for_alias() {
+    Setup::default().run_two(|[bank, _], [public, other]| {
         let [(asha, _), (ravi, account), _] = customers(bank, &public);
         let login =
             other.ok("/v1/logins", &json!({ "phone": "98765 43212", "password": PASSWORD }));
@@ -61,9 +52,4 @@ async fn exactly_one_customer_wins_race_for_alias() {
         assert_eq!(balance(bank, &account), 1_040);
         audited(bank);
     });
-    test.await;
-    first.stop().await;
-    if let Some((second, _)) = second {
-        second.stop().await;
-    }
 }

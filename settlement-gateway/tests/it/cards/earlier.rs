@@ -6,7 +6,7 @@ use super::{
 };
 use crate::command_line::json;
 use crate::counter::customer;
-use crate::gateway::{balance, device, init, keep_in_directory, open, until};
+use crate::gateway::{balance, device, keep_in_directory, new_home, open, until};
 use crate::offline_orders::Sale;
 use hundi_gateway_runtime::keys;
 use hundi_gateway_storage::journal::{AccountRow, Unit};
@@ -38,7 +38,7 @@ fn account(seed: u8) -> String {
 }
 
 /// Writes a format 5 journal in which each customer has a grant of 100 that contains their name.
-async fn write_format_5(home: &Home) {
+fn write_format_5(home: &Home) {
     let (network, loaded) = (home.network().unwrap(), keys::load(home).unwrap());
     let certificates = loaded.certificates.into_iter();
     let mut inputs: Vec<_> =
@@ -84,16 +84,14 @@ async fn write_format_5(home: &Home) {
     with_storage(home, move |(journal, db)| {
         journal.begin(0).and_then(|_| journal.append(&unit)).unwrap();
         db.name(&rows).unwrap();
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn erasure_deletes_grants_containing_names_and_keeps_journal_consistent() {
+#[test]
+fn erasure_deletes_grants_containing_names_and_keeps_journal_consistent() {
     keep_in_directory();
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
-    write_format_5(&home).await;
+    let (dir, home) = new_home();
+    write_format_5(&home);
     let (old_records, records, accounts) = run(&home, |bank, _, _| {
         bank.ok("/v1/resume", &json!({}));
         assert!(!is_published(bank, "Chitra"), "erased by the earlier release");
@@ -107,13 +105,12 @@ async fn erasure_deletes_grants_containing_names_and_keeps_journal_consistent() 
         bank.submit(&old_records);
         assert_eq!(bank.read("/v1/status")["stopped"], false);
         (old_records, bank.download("/v1/records"), bank.read("/v1/books"))
-    })
-    .await;
+    });
     assert!(!contains(&records, "Asha"));
 
     // Restore a fresh backup, then rebuild on top of it from a peer's records.
     let [backup, export] = ["backup", "export"].map(|it| dir.path().join(it));
-    with_storage(&home, drop).await;
+    with_storage(&home, drop);
     json(home.dir(), &["backup", backup.to_str().unwrap()]);
     let plain = crate::gateway::decrypted(home.dir(), &fs::read(&backup).unwrap());
     assert_eq!(["Asha", "Binu", "Chitra"].map(|it| contains(&plain, it)), [false, true, false]);
@@ -137,17 +134,15 @@ async fn erasure_deletes_grants_containing_names_and_keeps_journal_consistent() 
         assert_eq!(bank.read("/v1/books")["currencies"], accounts["currencies"]);
         assert_eq!(balance(bank, &account(BINU)), 100);
         assert!(!is_published(bank, "Asha"));
-    })
-    .await;
+    });
 }
 
 /// Erasure deletes a merchant terminal's grant if it contains a name, and nodes then refuse that
 /// grant.
-#[tokio::test(flavor = "multi_thread")]
-async fn rebuild_credits_merchant_terminal_whose_grant_is_missing() {
+#[test]
+fn rebuild_credits_merchant_terminal_whose_grant_is_missing() {
     keep_in_directory();
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (dir, home) = new_home();
     let [accounts, export] =
         ["accounts", "export"].map(|it| dir.path().join(it).display().to_string());
     let (bank_dir, files) = (home.dir().to_owned(), [accounts.clone(), export.clone()]);
@@ -166,11 +161,10 @@ async fn rebuild_credits_merchant_terminal_whose_grant_is_missing() {
         items.push(paid.item);
         container::write_file(files[1].as_ref(), items.iter().map(Vec::as_slice)).unwrap();
         bank.read("/v1/books")
-    })
-    .await;
-    with_storage(&home, drop).await;
+    });
+    with_storage(&home, drop);
     [journal_dir(&home), home.store()].iter().for_each(|it| fs::remove_dir_all(it).unwrap());
     json(home.dir(), &["rebuild", "--accounts", &accounts, &export]);
-    let rebuilt = run(&home, |bank, _, _| bank.read("/v1/books")).await;
+    let rebuilt = run(&home, |bank, _, _| bank.read("/v1/books"));
     assert_eq!(rebuilt["currencies"], books["currencies"]);
 }

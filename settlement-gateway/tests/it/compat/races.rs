@@ -3,15 +3,14 @@
 use super::{ALL_SCOPES, Legacy, Reply, api_key, switch, vendor};
 use crate::client::Api;
 use crate::events::text;
-use crate::gateway::{Setup, audited, balance, init, replica};
+use crate::gateway::{Setup, audited, balance, new_home, replica};
 use serde_json::json;
 
 async fn at_two_gateways(
     system: &'static str,
     test: impl FnOnce(&Api, [Legacy; 2]) + Send + 'static,
 ) {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (_dir, home) = new_home();
     let replica = replica(&home).await;
     let homes = Vec::from_iter([home].into_iter().chain(replica));
     let mut gateways = Vec::new();

@@ -182,34 +182,30 @@ fn existing_account_is_linked_but_no_link_is_replaced_or_restored() {
 fn bank_without_a_core_knows_members_by_number_or_phone() {
     let parent = tempfile::tempdir().unwrap();
     let dir = &parent.path().join("bank");
-    Setup::default().run_in(
-        &init(dir),
-        Box::new(|gateway, public| {
-            let staff = &gateway.api;
-            import_command(dir, SAMPLE, &[]);
-            let sample = dir.with_file_name("members.csv");
-            let args = ["import", "csv", sample.to_str().unwrap(), "--dry-run"];
-            fails(dir, &args, 1, "has not connected its core");
+    Setup::default().run_at(&init(dir), |staff, public| {
+        import_command(dir, SAMPLE, &[]);
+        let sample = dir.with_file_name("members.csv");
+        let args = ["import", "csv", sample.to_str().unwrap(), "--dry-run"];
+        fails(dir, &args, 1, "has not connected its core");
 
-            let by_phone = "name,mobile\nAsha,98765 43210\nAsha,+919876543210\n";
-            import(dir, by_phone, &["--no-invitations"], [1, 0, 0, 1, 0]);
-            let csv = "member no,name,mobile\n007,Asha,9876543210\n8,Ravi,9876543210\n";
-            import(dir, csv, &["--valid-days", "3"], [1, 0, 1, 0, 2]);
-            let csv = "member no,name\n7,Asha\n8,Ravi\n";
-            import(dir, csv, &["--reinvite", "expired"], [0, 0, 2, 0, 0]);
-            import(dir, "member no,name\n8,Asha\n", &[], [0, 0, 0, 1, 0]);
+        let by_phone = "name,mobile\nAsha,98765 43210\nAsha,+919876543210\n";
+        import(dir, by_phone, &["--no-invitations"], [1, 0, 0, 1, 0]);
+        let csv = "member no,name,mobile\n007,Asha,9876543210\n8,Ravi,9876543210\n";
+        import(dir, csv, &["--valid-days", "3"], [1, 0, 1, 0, 2]);
+        let csv = "member no,name\n7,Asha\n8,Ravi\n";
+        import(dir, csv, &["--reinvite", "expired"], [0, 0, 2, 0, 0]);
+        import(dir, "member no,name\n8,Asha\n", &[], [0, 0, 0, 1, 0]);
 
-            // Asha joins, and Ravi needs two more invitations.
-            assert!(join(staff, &public, &secrets(dir)[0], 11).is_some());
-            advance(staff, 3 * 24 * 3600);
-            import(dir, csv, &[], [0, 0, 2, 0, 0]);
-            import(dir, csv, &["--reinvite", "expired"], [0, 0, 2, 0, 1]);
-            import(dir, csv, &["--reinvite", "unused"], [0, 0, 2, 0, 1]);
-            let works = [1, 2, 3].map(|it| join(staff, &public, &secrets(dir)[it], 12).is_some());
-            assert_eq!((works, account_count(staff)), ([false, false, true], 2));
-            audited(staff);
-        }),
-    );
+        // Asha joins, and Ravi needs two more invitations.
+        assert!(join(staff, &public, &secrets(dir)[0], 11).is_some());
+        advance(staff, 3 * 24 * 3600);
+        import(dir, csv, &[], [0, 0, 2, 0, 0]);
+        import(dir, csv, &["--reinvite", "expired"], [0, 0, 2, 0, 1]);
+        import(dir, csv, &["--reinvite", "unused"], [0, 0, 2, 0, 1]);
+        let works = [1, 2, 3].map(|it| join(staff, &public, &secrets(dir)[it], 12).is_some());
+        assert_eq!((works, account_count(staff)), ([false, false, true], 2));
+        audited(staff);
+    });
 }
 
 #[test]

@@ -1,12 +1,11 @@
 //! Shared bills: the customers' shares are held in escrow, then paid out or refunded exactly once.
 
 use super::customer;
+use crate::cards::with_storage;
 use crate::client::Api;
 use crate::command_line::{connect, json, spawn};
-use crate::gateway::{DAY, Running, Setup, advance, audited, balance, init, open, place, until};
+use crate::gateway::{DAY, Setup, advance, audited, balance, init, new_home, open, until};
 use hundi_gateway_storage::db::collections::Collection;
-use hundi_gateway_storage::journal::open_with_db;
-use hundi_gateway_storage::paths::db_file;
 use hundi_journal::hold::EscrowId;
 use hundi_ledger::codec;
 use hundi_ledger::id::SealingKey;
@@ -169,12 +168,10 @@ fn invalid_shared_bill_is_rejected_with_specific_error() {
 
 /// No request refers to the hold after the restart, so the gateway must find the held money in its
 /// journal.
-#[tokio::test(flavor = "multi_thread")]
-async fn restarted_gateway_expires_holds_by_journal_not_customer_database() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
-    let (gateway, people) = Setup::default().start(&home).await;
-    let accounts = gateway.with(move |bank| {
+#[test]
+fn restarted_gateway_expires_holds_by_journal_not_customer_database() {
+    let (_dir, home) = new_home();
+    let [_, ravi, _] = Setup::default().run_at(&home, |bank, people| {
         let all = three(bank, &people);
         for reference in [DINNER, &"e".repeat(32), &"f".repeat(32)] {
             let mut bill = bill(&all);
@@ -187,21 +184,14 @@ async fn restarted_gateway_expires_holds_by_journal_not_customer_database() {
         assert_eq!(bank.post(&void, &json!({})).1["code"], "not-frozen");
         all.map(|(_, account)| account)
     });
-    let [_, ravi, _] = accounts.await;
-    gateway.stop().await;
-    let (place, unused) = (place(&home).await, dir.path().join("unused"));
-    let (file, network) = (db_file(&home), home.network().unwrap().id());
-    let aged = tokio::task::spawn_blocking(move || {
-        let register = open_with_db(&place, &unused, &file, network).unwrap().1;
+    with_storage(&home, |(_, register)| {
         let holds = Collection::<Value>::of("hold");
         let [lapsed, lost] = [0xd1, 0xee].map(|byte| EscrowId::new(&[byte; 16], 0).account().0);
         let terms = holds.get(&*register, &lapsed).unwrap().unwrap();
         holds.swap(&*register, &lapsed, &terms, &with(terms.clone(), "until", 1)).unwrap();
         holds.forget(&*register, &lost).unwrap();
     });
-    aged.await.unwrap();
-    let gateway = Running::start(&home).await;
-    let returned = gateway.with(move |bank| {
+    Setup::default().run_at(&home, |bank, _| {
         assert_eq!(
             (balance(bank, &ravi), &bank.read("/v1/status")["frozen_holds"]),
             (400, &json!(0))
@@ -210,16 +200,13 @@ async fn restarted_gateway_expires_holds_by_journal_not_customer_database() {
         until(bank, &format!("/v1/accounts/{ravi}"), |it| it["balance_minor"] == 1_000);
         audited(bank);
     });
-    returned.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn rebuilt_journal_keeps_paid_bills_and_open_holds() {
+#[test]
+fn rebuilt_journal_keeps_paid_bills_and_open_holds() {
     let parent = tempfile::tempdir().unwrap();
     let (dir, file) = (parent.path().join("bank"), parent.path().join("accounts.json"));
-    let (gateway, people) = Setup::default().start(&init(&dir)).await;
-    let paid = gateway.with(move |bank| {
+    let (exported, all) = Setup::default().run_at(&init(&dir), |bank, people| {
         let all = three(bank, &people);
         for (reference, payers) in [(DINNER, &all[1..]), (&"e".repeat(32), &all[2..])] {
             let mut bill = bill(&all);
@@ -230,29 +217,25 @@ async fn rebuilt_journal_keeps_paid_bills_and_open_holds() {
         assert_eq!(balances(bank, &all), [1_500, 800, 400]);
         (bank.read("/v1/accounts/export"), all)
     });
-    let (exported, all) = paid.await;
-    gateway.stop().await;
-    let rebuilt = tokio::task::spawn_blocking(move || {
-        std::fs::write(&file, exported.to_string()).unwrap();
-        // These files do not exist when the bank uses PostgreSQL.
-        drop(["journal", "store"].map(|gone| std::fs::remove_dir_all(dir.join(gone))));
-        drop(std::fs::remove_file(dir.join("register.sqlite")));
-        let records = parent.path().join("records");
-        std::fs::write(&records, hundi_node::container::encode([]).unwrap()).unwrap();
-        let [records, file] = [&records, &file].map(|it| it.to_str().unwrap());
-        let report = json(&dir, &["rebuild", records, "--accounts", file]);
-        assert_eq!([&report["missing"], &report["frozen_holds"]], [&json!([]); 2]);
-        let (_process, bank) = (spawn(&dir), connect(&dir));
-        let open = &json(&dir, &["hold", "list"])["holds"][0];
-        assert_eq!(
-            json!([open["held_minor"], open["hold"]["reference"], open["hold"]["state"]]),
-            json!([300, "e".repeat(32), "open"])
-        );
-        assert_eq!(balances(&bank, &all), [1_500, 800, 400]);
-        assert_eq!(bank.read("/v1/accounts")["accounts"].as_array().unwrap().len(), 3);
-        audited(&bank);
-    });
-    rebuilt.await.unwrap();
+
+    std::fs::write(&file, exported.to_string()).unwrap();
+    // These files do not exist when the bank uses PostgreSQL.
+    drop(["journal", "store"].map(|gone| std::fs::remove_dir_all(dir.join(gone))));
+    drop(std::fs::remove_file(dir.join("register.sqlite")));
+    let records = parent.path().join("records");
+    std::fs::write(&records, hundi_node::container::encode([]).unwrap()).unwrap();
+    let [records, file] = [&records, &file].map(|it| it.to_str().unwrap());
+    let report = json(&dir, &["rebuild", records, "--accounts", file]);
+    assert_eq!([&report["missing"], &report["frozen_holds"]], [&json!([]); 2]);
+    let (_process, bank) = (spawn(&dir), connect(&dir));
+    let open = &json(&dir, &["hold", "list"])["holds"][0];
+    assert_eq!(
+        json!([open["held_minor"], open["hold"]["reference"], open["hold"]["state"]]),
+        json!([300, "e".repeat(32), "open"])
+    );
+    assert_eq!(balances(&bank, &all), [1_500, 800, 400]);
+    assert_eq!(bank.read("/v1/accounts")["accounts"].as_array().unwrap().len(), 3);
+    audited(&bank);
 }
 
 #[test]

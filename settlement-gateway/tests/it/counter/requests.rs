@@ -2,7 +2,7 @@
 
 use super::customer;
 use crate::client::Api;
-use crate::gateway::{Setup, audited, balance, init, replica};
+use crate::gateway::{Setup, audited, balance};
 use serde_json::{Value, json};
 use std::thread;
 
@@ -79,18 +79,9 @@ fn expired_payment_request_cannot_be_paid() {
 }
 
 /// In the suite `postgres-api`, the two calls go to different gateways.
-#[tokio::test(flavor = "multi_thread")]
-async fn request_is_either_paid_or_ended_when_both_race() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
-    let replica = replica(&home).await;
-    let (first, people) = Setup::default().start(&home).await;
-    let second = match replica {
-        None => None,
-        Some(replica) => Some(Setup::default().start(&replica).await),
-    };
-    let other = second.as_ref().map_or(&people, |(_, it)| it).clone();
-    let test = first.with(move |bank| {
+#[test]
+fn request_is_either_paid_or_ended_when_both_race() {
+    Setup::default().run_two(|[bank, _], [people, other]| {
         let (asha, from) = customer(bank, &people, "Asha", "+91 98765 43210", 1_000);
         let (ravi, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
         let pay = (&asha, ACCEPT, "paid");
@@ -117,9 +108,4 @@ async fn request_is_either_paid_or_ended_when_both_race() {
         }
         audited(bank);
     });
-    test.await;
-    first.stop().await;
-    if let Some((second, _)) = second {
-        second.stop().await;
-    }
 }

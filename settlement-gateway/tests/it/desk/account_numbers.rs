@@ -1,7 +1,7 @@
 //! The 12-digit account number works wherever an account ID does.
 
 use super::{deed, member};
-use crate::command_line::{command, fails, init, json as run, spawn};
+use crate::command_line::{command, fails, json as run, new_bank, spawn};
 use crate::counter::customer;
 use crate::events::text;
 use crate::gateway::{at_a_bank, balance};
@@ -71,9 +71,7 @@ fn account_number_works_in_routes_and_approval_totals() {
 
 #[test]
 fn commands_accept_printed_account_number_and_output_fits_terminal() {
-    let parent = tempfile::tempdir().unwrap();
-    let dir = parent.path().join("bank");
-    init(&dir);
+    let (_parent, dir) = new_bank();
     let _process = spawn(&dir);
     run(&dir, &["account", "open", "Asha", "--currency", "INR", "--reference", &"07".repeat(16)]);
     let deposit = "0d".repeat(16);

@@ -2,7 +2,7 @@
 
 use super::{deed, member};
 use crate::client::Api;
-use crate::gateway::{Running, audited, balance, init, open, place};
+use crate::gateway::{Running, audited, balance, new_home, open, place};
 use data_encoding::HEXLOWER;
 use hundi_gateway_storage::db::Database;
 use hundi_gateway_storage::db::rows::Value as Stored;
@@ -44,8 +44,7 @@ fn again(who: &Api, deed: &Value) -> (u16, Value) {
 #[tokio::test(flavor = "multi_thread")]
 async fn resuming_interrupted_change_request_needs_sufficient_role() {
     crate::gateway::restore_check::bypass_mirror();
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (_dir, home) = new_home();
     let gateway = Running::start(&home).await;
     let register = register(&home).await;
     let asked = gateway.with(move |api| {

@@ -1,14 +1,12 @@
 //! Dry runs of change requests: whether one would need approval, and who may give it.
 
 use super::{agree, deed, member};
-use crate::gateway::{Running, init, open};
+use crate::gateway::{Setup, open};
 use serde_json::{Value, json};
 
-#[tokio::test(flavor = "multi_thread")]
-async fn dry_run_reports_whether_change_request_needs_approval() {
-    let dir = tempfile::tempdir().unwrap();
-    let gateway = Running::start(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(|api| {
+#[test]
+fn dry_run_reports_whether_change_request_needs_approval() {
+    Setup::default().run(|api, _| {
         let (_, account) = open(api, "Asha", 11, 2_000_000, 5_000);
         let [clerk, sita, anil] = [("meera", "support"), ("sita", "reviewer"), ("anil", "admin")]
             .map(|(login, role)| member(api, login, role));
@@ -51,6 +49,4 @@ async fn dry_run_reports_whether_change_request_needs_approval() {
             400
         );
     });
-    asked.await;
-    gateway.stop().await;
 }

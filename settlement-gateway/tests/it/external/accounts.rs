@@ -239,9 +239,9 @@ fn late_booking_reconciles_an_earlier_reading() {
     });
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[test]
 #[ignore = "quick: needs xz"]
-async fn upgraded_bank_is_asked_to_move_earlier_balances() {
+fn upgraded_bank_is_asked_to_move_earlier_balances() {
     let release = concat!(env!("CARGO_MANIFEST_DIR"), "/../testnet/released/2026-12-29-format-5");
     let unpacked = extract(&Path::new(release).join("rails.tar.xz"));
     let (dir, providers, clock) = (unpacked.path(), Providers::start(), Clock::movable());
@@ -252,9 +252,8 @@ async fn upgraded_bank_is_asked_to_move_earlier_balances() {
     let rails = Rails::read(&providers.write_settings(dir, "")).unwrap();
     keep_in_directory();
     let home = Home::open(&dir.join("bank")).unwrap();
-    let (gateway, _) =
-        Setup { desk: BackOffice::default(), clock, rails, ..Setup::default() }.start(&home).await;
-    let checked = gateway.with(move |staff| {
+    let setup = Setup { desk: BackOffice::default(), clock, rails, ..Setup::default() };
+    setup.run_at(&home, |staff, _| {
         staff.ok("/v1/resume", &json!({}));
         let all =
             until(staff, "/v1/external-payments", |it| it["payments"][0]["status"] == "succeeded");
@@ -277,6 +276,4 @@ async fn upgraded_bank_is_asked_to_move_earlier_balances() {
         audited(staff);
         drop(providers);
     });
-    checked.await;
-    gateway.stop().await;
 }

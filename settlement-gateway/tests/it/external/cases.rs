@@ -8,7 +8,7 @@ use crate::client::Api;
 use crate::command_line::{fails, json};
 use crate::desk::{deed, member};
 use crate::events::text;
-use crate::gateway::{DAY, Setup, advance, audited, balance, init, midday_zone, replica, until};
+use crate::gateway::{DAY, Setup, advance, audited, balance, midday_zone, until};
 use calamine::{Reader, Xlsx};
 use hundi_gateway_runtime::config::rails::Rails;
 use hundi_gateway_types::base::clock::Clock;
@@ -298,21 +298,13 @@ fn cases_survive_restore() {
 }
 
 /// In the suite `postgres-api` the requests go to two gateways, and otherwise to one.
-#[tokio::test(flavor = "multi_thread")]
-async fn racing_reconciliations_book_and_report_once() {
+#[test]
+fn racing_reconciliations_book_and_report_once() {
     let (dir, providers) = (tempfile::tempdir().unwrap(), Providers::start());
-    let home = init(&dir.path().join("bank"));
-    let replica = replica(&home).await;
-    let homes = Vec::from_iter([home].into_iter().chain(replica));
-    let (settings, clock) = (providers.write_settings(dir.path(), ""), Clock::movable());
-    let mut gateways = Vec::new();
-    for home in &homes {
-        let rails = Rails::read(&settings).unwrap();
-        gateways.push(Setup { clock: clock.clone(), rails, ..Setup::default() }.start(home).await);
-    }
-    let other = gateways[homes.len() - 1].0.with(Api::clone).await;
-    let public = gateways[0].1.clone();
-    let tested = gateways[0].0.with(move |staff| {
+    let rails = Rails::read(&providers.write_settings(dir.path(), "")).unwrap();
+    let clock = Clock::movable();
+    let setup = Setup { clock: clock.clone(), rails, ..Setup::default() };
+    setup.run_two(|[staff, other], [public, _]| {
         let (amina, provider) =
             (Customer::open(staff, &public, 0, &["NGN"]), &providers.flutterwave);
         let payout = amina.reaches(&amina.pay(&withdrawal(50_000), false), "succeeded");
@@ -322,17 +314,13 @@ async fn racing_reconciliations_book_and_report_once() {
 
         let day = &json!({ "day": &midday_zone().moment(clock.now())[..10] });
         std::thread::scope(|scope| {
-            for api in [staff, &other] {
+            for api in [staff, other] {
                 scope.spawn(move || api.ok("/v1/rail-reconciliations", day));
             }
         });
         assert_eq!(steps(&other.read(&path(&payout))), ["reversal"]);
         assert_eq!(balance(staff, &amina.accounts[0]), FUNDS + 100_000);
-        assert_eq!(only_case(staff)["id"], only_case(&other)["id"]);
+        assert_eq!(only_case(staff)["id"], only_case(other)["id"]);
         audited(staff);
     });
-    tested.await;
-    for (gateway, _) in gateways {
-        gateway.stop().await;
-    }
 }

@@ -2,7 +2,7 @@
 
 use super::Order;
 use crate::counter::customer;
-use crate::gateway::{Setup, audited, balance, init, replica};
+use crate::gateway::{Setup, audited, balance};
 use crate::policy::new_key;
 use serde_json::json;
 
@@ -15,18 +15,9 @@ fn race(one: impl FnOnce() -> String, other: impl FnOnce() -> String + Send) -> 
     both
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn only_one_of_two_conflicting_order_requests_succeeds() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
-    let replica = replica(&home).await;
-    let (first, here) = Setup::default().start(&home).await;
-    let second = match replica {
-        None => None,
-        Some(replica) => Some(Setup::default().start(&replica).await),
-    };
-    let there = second.as_ref().map_or(&here, |(_, public)| public).clone();
-    let test = first.with(move |bank| {
+#[test]
+fn only_one_of_two_conflicting_order_requests_succeeds() {
+    Setup::default().run_two(|[bank, _], [here, there]| {
         let [(shop, account), (asha, _), (ravi, _)] = [0, 1, 2]
             .map(|it| customer(bank, &here, "Lakshmi", &format!("98765 4321{it}"), 50_000));
         let (ravi, mut kept) = (ravi.at(&there), 50_000);
@@ -68,9 +59,4 @@ async fn only_one_of_two_conflicting_order_requests_succeeds() {
         }
         audited(bank);
     });
-    test.await;
-    if let Some((second, _)) = second {
-        second.stop().await;
-    }
-    first.stop().await;
 }

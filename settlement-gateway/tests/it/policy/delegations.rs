@@ -4,7 +4,7 @@ use super::{FUNDS, act, at_bank, caps, delegate, link, order, pay, types};
 use crate::client::Api;
 use crate::counter::{PASSWORD, code, customer};
 use crate::events::text;
-use crate::gateway::{DAY, Setup, advance, balance, init, replica};
+use crate::gateway::{DAY, Setup, advance, balance};
 use serde_json::{Value, json};
 use std::thread;
 
@@ -212,20 +212,11 @@ fn invalid_policies_are_refused_and_maximum_size_policy_is_stored() {
 }
 
 /// In the suite `postgres-api`, half of the requests go to a second gateway.
-#[tokio::test(flavor = "multi_thread")]
-async fn concurrent_requests_neither_exceed_daily_cap_nor_approve_twice() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
-    let replica = replica(&home).await;
-    let (first, public) = Setup::default().start(&home).await;
-    let mut second = None;
-    if let Some(replica) = replica {
-        second = Some(Setup::default().start(&replica).await);
-    }
-    let gateways = [second.as_ref().map_or(&public, |it| &it.1).clone(), public];
-    let test = first.with(move |bank| {
-        let (asha, _) = customer(bank, &gateways[1], "Asha", "98765 43210", FUNDS);
-        let (ravi, his) = customer(bank, &gateways[1], "Ravi", "98765 43211", 0);
+#[test]
+fn concurrent_requests_neither_exceed_daily_cap_nor_approve_twice() {
+    Setup::default().run_two(|[bank, _], gateways| {
+        let (asha, _) = customer(bank, &gateways[0], "Asha", "98765 43210", FUNDS);
+        let (ravi, his) = customer(bank, &gateways[0], "Ravi", "98765 43211", 0);
         let id = link("delegations", &asha, (&ravi, &his), &caps(100, 750));
         let race = |count: usize, run: &(dyn Fn(usize, &Api) -> u16 + Sync)| -> Vec<u16> {
             let gateways = &gateways;
@@ -253,11 +244,6 @@ async fn concurrent_requests_neither_exceed_daily_cap_nor_approve_twice() {
             );
         }
     });
-    test.await;
-    first.stop().await;
-    if let Some((second, _)) = second {
-        second.stop().await;
-    }
 }
 
 #[test]

@@ -2,12 +2,11 @@
 //! once.
 
 use super::receiver;
-use crate::command_line::{connect, init, json, spawn_with};
+use crate::command_line::{connect, init, json, lose_stores, spawn_with};
 use crate::gateway::open;
 use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
-use std::fs;
 use std::sync::Arc;
 use tokio::runtime::Runtime;
 
@@ -49,8 +48,7 @@ fn restore_changes_event_cursors_but_not_webhook_ids() {
     assert_eq!(gateway.terminate().unwrap(), Some(0));
 
     told.try_iter().for_each(drop);
-    ["journal", "store"].iter().for_each(|gone| fs::remove_dir_all(dir.join(gone)).unwrap());
-    fs::remove_file(dir.join("register.sqlite")).unwrap();
+    lose_stores(&dir);
     json(&dir, &["rebuild", "--from-backup", backup]);
     json(&dir, &["rebuild", "--operations", operations]);
     let gateway = start();

@@ -3,7 +3,7 @@
 use super::{AUTH, secret, service, subscription, wish};
 use crate::client::Api;
 use crate::events::{all, text};
-use crate::gateway::{DAY, Setup, advance, init, open, replica, until};
+use crate::gateway::{DAY, Setup, advance, init, new_home, open, replica, until};
 use hundi_people::Person;
 use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
@@ -97,8 +97,7 @@ async fn a_guardian_is_notified_once_of_each_payment_refusal_and_request() {
 /// With PostgreSQL, two gateways race to announce the weekly digest.
 #[tokio::test(flavor = "multi_thread")]
 async fn weekly_digest_totals_spending_and_is_announced_once() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (_dir, home) = new_home();
     let replica = replica(&home).await;
     let homes = Vec::from_iter([home].into_iter().chain(replica));
     let (gateway, public) = Setup::default().start(&homes[0]).await;

@@ -49,8 +49,8 @@ fn velocity_rule_counts_concurrent_payments() {
     });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn amount_and_new_payee_rules_use_payers_own_history() {
+#[test]
+fn amount_and_new_payee_rules_use_payers_own_history() {
     after(40, 51, |bank, people, phone| {
         let (asha, (_, stranger)) = (logged_in(&people, &phone), open(bank, "Ravi", 12, 100, 100));
         rule(bank, json!({ "rule": "amount", "action": "refuse" }));
@@ -68,8 +68,7 @@ async fn amount_and_new_payee_rules_use_payers_own_history() {
         );
         let refusals = bank.read(&format!("/v1/accounts/{ASHA}/refusals")).to_string();
         assert!(refusals.contains("(5 times the usual sum; a new payee)"), "{refusals}");
-    })
-    .await;
+    });
 }
 
 #[test]
@@ -168,8 +167,8 @@ fn distance_rule_applies_only_when_both_locations_are_known() {
     });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn risky_offline_payment_settles_but_lowers_offline_limit() {
+#[test]
+fn risky_offline_payment_settles_but_lowers_offline_limit() {
     after(61, 51, |bank, _, mut phone| {
         let (shop, to) = open(bank, "Ravi", 12, 100, 100);
         let half = newest(&set(bank, &phone, None));
@@ -193,12 +192,11 @@ async fn risky_offline_payment_settles_but_lowers_offline_limit() {
         });
         assert_eq!((close(bank, review, "confirm").0, balance(bank, &to)), (200, 140_100));
         assert_eq!((close(bank, review, "clear").0, limit(bank, &phone)), (200, 3_000));
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn risk_rule_is_backtested_on_last_month_of_payments() {
+#[test]
+fn risk_rule_is_backtested_on_last_month_of_payments() {
     after(61, 51, |bank, people, mut phone| {
         let (asha, (shop, to)) = (logged_in(&people, &phone), open(bank, "Ravi", 12, 100, 100));
         let half = newest(&set(bank, &phone, None));
@@ -236,8 +234,7 @@ async fn risk_rule_is_backtested_on_last_month_of_payments() {
         let cases = String::from_utf8(bank.download("/v1/risk/cases")).unwrap();
         let facts: Vec<&str> = cases.lines().skip(1).map(|it| &it[11..]).collect();
         assert_eq!(facts, ["0,0,0,2,0,0,0,0,0,0", "30,15,100,2,0,0,30,0,100,0"]);
-    })
-    .await;
+    });
 }
 
 #[test]
@@ -261,8 +258,8 @@ fn small_or_split_payments_do_not_bypass_new_payee_rule() {
     });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn large_and_unusual_amounts_add_up_per_payee() {
+#[test]
+fn large_and_unusual_amounts_add_up_per_payee() {
     after(40, 51, |bank, people, phone| {
         let (asha, (_, other)) = (logged_in(&people, &phone), open(bank, "Ravi", 12, 100, 100));
         rule(bank, json!({ "rule": "amount", "action": "refuse" }));
@@ -277,8 +274,7 @@ async fn large_and_unusual_amounts_add_up_per_payee() {
             asha.move_by(&format!("large-{minor}"), "/v1/payments", &body).0
         };
         assert_eq!([1_001, 600, 400, 1].map(pay), [202, 200, 200, 202]);
-    })
-    .await;
+    });
 }
 
 #[test]

@@ -4,7 +4,7 @@ use super::{export, flows, items, label, line, pay, run, summary, text, wallet};
 use crate::client::Api;
 use crate::counter::customer;
 use crate::devices::ask_by;
-use crate::gateway::{DAY, Setup, advance, init, replica, set_trusted_skew};
+use crate::gateway::{DAY, Running, Setup, advance, new_home, replica, set_trusted_skew};
 use serde_json::{Value, json};
 
 fn terms(role: &str, with: &str, scope: &str) -> Value {
@@ -119,11 +119,9 @@ fn consent_request_by_alias_shows_in_wallet_until_answered() {
     });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn clock_jump_hides_consents_without_deleting_them() {
-    let (gateway, public) = Setup::default().start_new().await;
-    let clock = gateway.clock.clone();
-    let test = gateway.with(move |bank| {
+#[test]
+fn clock_jump_hides_consents_without_deleting_them() {
+    Setup::default().run_with(|Running { api: bank, clock, .. }, public| {
         let [(_, hers), (ravi, _), (mira, _)] =
             [0, 1, 2].map(|it| customer(bank, &public, "Rao", &format!("98765 4321{it}"), 0));
         let [kept, withdrawn] =
@@ -139,8 +137,6 @@ async fn clock_jump_hides_consents_without_deleting_them() {
         let open = log_in_ahead(0).read("/v1/consents");
         assert_eq!((items(&open["consents"]).len(), &open["consents"][0]["id"]), (1, &kept["id"]));
     });
-    test.await;
-    gateway.stop().await;
 }
 
 #[test]
@@ -161,8 +157,7 @@ fn customer_erasure_deletes_given_and_received_consents() {
 /// Needs PostgreSQL, so it only has an effect in the suite `postgres-api`.
 #[tokio::test(flavor = "multi_thread")]
 async fn consent_withdrawal_applies_immediately_on_other_gateway() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+    let (_dir, home) = new_home();
     let Some(replica) = replica(&home).await else { return };
     let (first, one) = Setup::default().start(&home).await;
     let (second, other) = Setup::default().start(&replica).await;

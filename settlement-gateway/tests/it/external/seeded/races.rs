@@ -3,10 +3,9 @@
 use crate::client::Api;
 use crate::external::books::{booking, debits, refresh, steps};
 use crate::external::{Customer, FUNDS, Providers, path, post_webhook, reference, withdrawal};
-use crate::gateway::{Setup, advance, audited, balance, init, replica, until};
+use crate::gateway::{Setup, advance, audited, balance, until};
 use crate::policy::new_key;
 use hundi_gateway_runtime::config::rails::Rails;
-use hundi_gateway_types::base::clock::Clock;
 use hundi_rails::Status;
 use hundi_rails::simulator::Behaviour::{Fail, LoseReply, LoseRequest, Normal, Reject};
 use hundi_rails::simulator::CallKind;
@@ -99,27 +98,10 @@ fn pay_at_both(staff: &[Api; 2], public: &[Api; 2], providers: &Providers) {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn racing_requests_webhooks_and_workers_pay_once() {
-    let (dir, providers, clock) =
-        (tempfile::tempdir().unwrap(), Providers::start(), Clock::movable());
-    let home = init(&dir.path().join("bank"));
-    let replica = replica(&home).await;
+#[test]
+fn racing_requests_webhooks_and_workers_pay_once() {
+    let (dir, providers) = (tempfile::tempdir().unwrap(), Providers::start());
     let rails = Rails::read(&providers.write_settings(dir.path(), "")).unwrap();
-    let homes = Vec::from_iter([home].into_iter().chain(replica));
-    let mut gateways = Vec::new();
-    for home in &homes {
-        gateways.push(
-            Setup { clock: clock.clone(), rails: rails.clone(), ..Setup::default() }
-                .start(home)
-                .await,
-        );
-    }
-    let pair = [0, gateways.len() - 1];
-    let staff = pair.map(|at| gateways[at].0.api.clone());
-    let public = pair.map(|at| gateways[at].1.clone());
-    gateways[0].0.with(move |_| pay_at_both(&staff, &public, &providers)).await;
-    for (gateway, _) in gateways {
-        gateway.stop().await;
-    }
+    Setup { rails, ..Setup::default() }
+        .run_two(|staff, public| pay_at_both(&staff.map(Api::clone), &public, &providers));
 }
