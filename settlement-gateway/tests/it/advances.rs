@@ -1,10 +1,11 @@
 //! Advances: the offer, the consent, the loan in any order of settlement, its bounds and its write-off.
 
-use crate::client::Api;
+use crate::client::{Api, enrolment};
 use crate::covers::{claim, provision};
 use crate::desk::{agree, deed, member};
 use crate::devices::ask_by;
 use crate::gateway::{DAY, Setup, advance, audited, device, open, until};
+use crate::late_payments::column;
 use crate::mail::{self, news};
 use hundi_ledger::mail::{Answer, Consent, Request};
 use hundi_people::{Person, amount};
@@ -22,13 +23,9 @@ fn at_a_bank(limits: &str, test: impl FnOnce(&Api, &Api)) {
 
 /// Opens a shop whose 1,000 are all in its offline limit.
 fn shop(bank: &Api, seed: u8) -> (Person, String) {
-    let (phone, name) = (device(bank, seed), json!({ "name": "Sita", "currency": "INR" }));
-    let account = bank.ok("/v1/accounts", &name)["account"].as_str().unwrap().to_owned();
+    let (phone, account) = (device(bank, seed), bank.open_account("Sita"));
     bank.ok(&format!("/v1/accounts/{account}/fund"), &json!({ "amount_minor": 1_000 }));
-    let (author, key) = (phone.author.to_string(), phone.sealing.public().to_string());
-    let limit =
-        json!({ "account": account, "author": author, "sealing_key": key, "limit_minor": 1_000 });
-    bank.ok("/v1/limits", &limit);
+    bank.ok("/v1/limits", &enrolment(&account, &phone, 1_000));
     (phone, account)
 }
 
@@ -67,10 +64,6 @@ fn money(bank: &Api, account: &str) -> [u64; 2] {
     let shown = bank.read(&format!("/v1/accounts/{account}"));
     let minor = |field: &str| shown[field].as_u64().unwrap();
     [minor("balance_minor") + minor("reserved_minor"), minor("owes_minor")]
-}
-
-fn column(rows: &Value, field: &str) -> Value {
-    rows.as_array().unwrap().iter().map(|it| it[field].clone()).collect()
 }
 
 #[test]

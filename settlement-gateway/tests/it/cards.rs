@@ -4,7 +4,7 @@
 mod earlier;
 mod phone;
 
-use crate::client::Api;
+use crate::client::{Api, enrolment};
 use crate::command_line::json;
 use crate::counter::customer;
 use crate::desk::newcomers::join;
@@ -48,10 +48,7 @@ fn rename(bank: &Api, account: &str, name: &str) {
 
 fn withdraw_all(bank: &Api, account: &str) {
     let all = balance(bank, account);
-    bank.ok(
-        "/v1/operations",
-        &json!({ "kind": "withdraw", "account": account, "amount_minor": all }),
-    );
+    bank.withdraw(account, all);
 }
 
 fn close_and_erase(bank: &Api, account: &str) {
@@ -62,17 +59,11 @@ fn close_and_erase(bank: &Api, account: &str) {
 
 /// Opens an empty account and enrols a phone that shows the customer's name to payees.
 fn open_named(bank: &Api, name: &str, seed: u8) -> String {
-    let account = bank.ok("/v1/accounts", &json!({ "name": name, "currency": "INR" }));
-    let device = device(bank, seed);
-    let limit = json!({
-        "author": device.author.to_string(),
-        "account": account["account"],
-        "sealing_key": device.sealing.public().to_string(),
-        "limit_minor": 0,
-        "show_name": true,
-    });
+    let account = bank.open_account(name);
+    let mut limit = enrolment(&account, &device(bank, seed), 0);
+    limit["show_name"] = json!(true);
     bank.ok("/v1/limits", &limit);
-    account["account"].as_str().unwrap().to_owned()
+    account
 }
 
 /// Starts the bank, runs `test` with its admin and public APIs, audits it and stops it.

@@ -3,53 +3,24 @@
 
 use crate::client::Api;
 use crate::counter::customer;
+use crate::desk::newcomers::join;
 use crate::desk::{agree, deed, member};
-use crate::gateway::{Setup, audited, balance, open};
-use data_encoding::BASE32_NOPAD;
-use hundi_ledger::join::JoiningDevice;
-use hundi_ledger::sign::SecretKey;
+use crate::gateway::{Setup, audited, device, open};
 use hundi_people::Person;
 use serde_json::{Value, json};
-use std::time::{SystemTime, UNIX_EPOCH};
 
 /// Attempts a login with the device's key, and returns the response.
 fn log_in(people: &Api, device: &Person) -> (u16, Value) {
-    let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
-    let signature = device.inquire(people.base(), "login", at).to_string();
-    let question = json!({ "author": device.author.to_string(), "at": at, "signature": signature });
-    people.post("/v1/logins/device", &question)
+    people.post("/v1/logins/device", &people.question(device, "login"))
 }
 
 #[test]
 fn stolen_invitation_or_phone_cannot_pay_online() {
     Setup::default().run(|bank, people| {
         let (lost, account) = open(bank, "Asha", 11, 90_000, 500);
-        let status = bank.read("/v1/status");
-        let [network, sealing] = ["network", "sealing_key"].map(|it| status[it].as_str().unwrap());
-        let network = network.parse().unwrap();
-        let stranger = Person::new(network, sealing.parse().unwrap(), 12);
-        let wanted = json!({ "account": account, "limit_minor": 500 });
-        let paper = bank.ok("/v1/invitations", &wanted);
-        let secret = paper["url"].as_str().unwrap().split_once("#join=").unwrap().1.to_owned();
-        let newcomer = JoiningDevice {
-            network,
-            author: stranger.author,
-            sealing: stranger.sealing.public(),
-            origin: people.base(),
-            invitation: BASE32_NOPAD
-                .decode(secret.to_ascii_uppercase().as_bytes())
-                .unwrap()
-                .try_into()
-                .unwrap(),
-        };
-        let join = json!({
-            "invitation": secret,
-            "author": stranger.author.to_string(),
-            "sealing_key": stranger.sealing.public().to_string(),
-            "signature": newcomer.sign(&SecretKey::from_seed(&[12; 32])).to_string(),
-        });
-        assert_eq!(people.ok("/v1/join", &join)["confirmed"], false);
-        assert_eq!(log_in(&people, &stranger).1["code"], "digits");
+        let paper = bank.ok("/v1/invitations", &json!({ "account": account, "limit_minor": 500 }));
+        assert_eq!(join(bank, &people, &paper, 12).1["confirmed"], false);
+        assert_eq!(log_in(&people, &device(bank, 12)).1["code"], "digits");
 
         // Freezing a lost phone revokes its session.
         let (_, login) = log_in(&people, &lost);
@@ -69,21 +40,6 @@ fn stolen_invitation_or_phone_cannot_pay_online() {
         bank.ok("/v1/holders", &add);
         assert_eq!(log_in(&people, &phone).0, 200);
         audited(bank);
-    });
-}
-
-#[test]
-fn refund_cannot_itself_be_refunded() {
-    Setup::default().run(|bank, people| {
-        let (dev, from) = customer(bank, &people, "Dev", "+91 98765 43210", 500);
-        let (friend, to) = customer(bank, &people, "Friend", "+91 98765 43211", 0);
-        let pay = json!({ "to": to, "amount_minor": 500 });
-        let (_, paid) = dev.move_by("a", "/v1/payments", &pay);
-        let refunds = |of: &Value| format!("/v1/payments/{}/refunds", of.as_str().unwrap());
-        let (_, back) = friend.move_by("b", &refunds(&paid["id"]), &json!({}));
-        let (status, refused) = dev.move_by("c", &refunds(&back["refund"]), &json!({}));
-        assert_eq!((status, &refused["code"]), (409, &json!("returned")));
-        assert_eq!(balance(bank, &from), 500);
     });
 }
 

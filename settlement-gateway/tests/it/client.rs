@@ -1,8 +1,11 @@
 //! A blocking HTTP client for tests, with one instance per gateway.
 
+use crate::counter::PASSWORD;
+use crate::events::text;
 use crate::gateway::restore_check;
 use hundi_node::container;
-use serde_json::Value;
+use hundi_people::Person;
+use serde_json::{Value, json};
 
 /// A client for one gateway's API, with a bearer token.
 #[derive(Clone)]
@@ -103,6 +106,49 @@ impl Api {
         answer
     }
 
+    /// Sets [`PASSWORD`] with the link in a response, and returns the logged-in client.
+    pub fn choose_password(&self, link: &Value) -> Self {
+        let secret = text(&link["url"]).split_once("#set=").unwrap().1;
+        let login = self.ok("/v1/passwords", &json!({ "secret": secret, "password": PASSWORD }));
+        self.with_token(text(&login["token"]))
+    }
+
+    /// Opens an account in rupees, and returns its ID.
+    pub fn open_account(&self, name: &str) -> String {
+        let opened = self.ok("/v1/accounts", &json!({ "name": name, "currency": "INR" }));
+        text(&opened["account"]).to_owned()
+    }
+
+    pub fn withdraw(&self, account: &str, minor: u64) {
+        let body = json!({ "kind": "withdraw", "account": account, "amount_minor": minor });
+        self.ok("/v1/operations", &body);
+    }
+
+    /// Enrols a device on an account, with a spending grant unless `limit` is 0.
+    pub fn grant(&self, account: &str, device: &Person, limit: u64) -> Value {
+        self.ok("/v1/grants", &enrolment(account, device, limit))
+    }
+
+    /// Builds a request to this listener that is signed with the device's key, at the bank's time.
+    pub fn question(&self, device: &Person, about: &str) -> Value {
+        let at = self.read("/v1/bank")["now_ms"].as_u64().unwrap() / 1_000;
+        let (author, signature) =
+            (device.author.to_string(), device.inquire(&self.base, about, at));
+        let mut question =
+            json!({ "author": author, "at": at, "signature": signature.to_string() });
+        if about != "login" {
+            question["about"] = json!(about);
+        }
+        question
+    }
+
+    /// Logs in with the device's key.
+    pub fn log_in(&self, device: &Person) -> Self {
+        self.with_token(text(
+            &self.ok("/v1/logins/device", &self.question(device, "login"))["token"],
+        ))
+    }
+
     /// Posts raw bytes to `/v1/entries`, without authentication.
     pub fn write(&self, body: &[u8]) -> Option<(u16, Value)> {
         finish(self.agent.post(format!("{}/v1/entries", self.base)).send(body))
@@ -120,6 +166,12 @@ impl Api {
         assert_eq!(status, 200, "{answer}");
         Some(answer["items"].as_array().unwrap().clone())
     }
+}
+
+/// Returns the body for `/v1/grants` or `/v1/limits` that enrols a device.
+pub fn enrolment(account: &str, device: &Person, limit: u64) -> Value {
+    let (author, key) = (device.author.to_string(), device.sealing.public().to_string());
+    json!({ "account": account, "author": author, "sealing_key": key, "limit_minor": limit })
 }
 
 fn finish(answer: Result<ureq::http::Response<ureq::Body>, ureq::Error>) -> Option<(u16, Value)> {

@@ -29,13 +29,12 @@ pub fn customer(bank: &Api, people: &Api, name: &str, phone: &str, fund: u64) ->
     assert_eq!((&applied["name"], &applied["status"]), (&json!(name), &json!("applied")));
     let path = format!("/v1/holders/{}/approve", applied["id"].as_str().unwrap());
     let taken = bank.ok(&path, &json!({ "tier": 1 }));
-    let secret = taken["url"].as_str().unwrap().split_once("#set=").unwrap().1.to_owned();
+
     let account = taken["account"].as_str().unwrap().to_owned();
     if fund > 0 {
         bank.ok(&format!("/v1/accounts/{account}/fund"), &json!({ "amount_minor": fund }));
     }
-    let login = people.ok("/v1/passwords", &json!({ "secret": secret, "password": PASSWORD }));
-    (people.with_token(login["token"].as_str().unwrap()), account)
+    (people.choose_password(&taken), account)
 }
 
 #[test]
@@ -85,6 +84,9 @@ fn customers_pay_by_phone_number_refund_and_request_money() {
         assert_eq!(rest["returned_minor"], 1_250, "{rest}");
         assert_eq!(ravi.move_by("rest", &path, &json!({})).0, 200, "the same again");
         assert_eq!(asha.move_by("x", &path, &json!({})).1["code"], "not-payee");
+        let of_refund = format!("/v1/payments/{}/refunds", rest["refund"].as_str().unwrap());
+        let (status, refused) = asha.move_by("y", &of_refund, &json!({}));
+        assert_eq!((status, &refused["code"]), (409, &json!("returned")), "a refund's refund");
         assert_eq!((balance(bank, &from), balance(bank, &to)), (100_000, 0));
         for account in [&from, &to] {
             let all = bank.read(&format!("/v1/accounts/{account}/payments"));
@@ -212,8 +214,7 @@ fn invalid_payments_unauthorised_reads_and_password_guessing_are_rejected() {
         // A password reset link from the bank unlocks the login.
         let ravis = bank.read("/v1/holders?phone=98765%2043211")["holders"][0]["id"].clone();
         let link = bank.ok(&format!("/v1/holders/{}/link", ravis.as_str().unwrap()), &json!({}));
-        let secret = link["url"].as_str().unwrap().split_once("#set=").unwrap().1;
-        people.ok("/v1/passwords", &json!({ "secret": secret, "password": PASSWORD }));
+        people.choose_password(&link);
         let again = json!({ "phone": "98765 43211", "password": PASSWORD });
         assert_eq!(people.post("/v1/logins", &again).0, 200);
         let holder = bank.read("/v1/holders?phone=98765%2043210")["holders"][0].clone();
@@ -298,18 +299,8 @@ fn payee_is_resolved_from_payment_code_or_contact_name() {
         let (device, _) = open(bank, "Asha", 11, 10_000, 4_000);
         let (shop, to) = open(bank, "Ravi's Tea", 12, 1_000, 500);
         let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
-        let author = device.author.to_string();
-        let ask = |path: &str, what: Option<&str>| {
-            let signed = device.inquire(people.base(), what.unwrap_or_default(), at).to_string();
-            let about = what.filter(|what| *what != "login");
-            let mut question = json!({ "author": author, "at": at, "signature": signed });
-            if let Some(about) = about {
-                question["about"] = json!(about);
-            }
-            people.ok(path, &question)
-        };
-        let login = ask("/v1/logins/device", Some("login"));
-        let asha = people.with_token(login["token"].as_str().unwrap());
+        let ask = |path: &str, about: &str| people.ok(path, &people.question(&device, about));
+        let asha = people.log_in(&device);
         let pay = |key: &str, to: &str, minor: u64| {
             asha.move_by(key, "/v1/payments", &json!({ "to": to, "amount_minor": minor }))
         };
@@ -317,7 +308,7 @@ fn payee_is_resolved_from_payment_code_or_contact_name() {
         let own = "Ravi, milk";
         assert_eq!(pay("a", own, 100).1["code"], "no-payee");
         let contact = json!({ "author": shop.author.to_string(), "name": own, "link": "" });
-        ask("/v1/account/contacts", Some(&contact.to_string()));
+        ask("/v1/account/contacts", &contact.to_string());
         let (status, paid) = pay("a", " ravi, MILK", 100);
         assert_eq!((status, &paid["to"]), (200, &json!(to)), "{paid}");
 
@@ -340,7 +331,7 @@ fn payee_is_resolved_from_payment_code_or_contact_name() {
         assert_eq!(balance(bank, &to), 500 + 100 + 700 + 70);
 
         // The phone's account history shows the payee's name.
-        let told = ask("/v1/account", None);
+        let told = ask("/v1/account", "");
         let line = &told["lines"][0];
         assert_eq!((&line["what"], &line["name"]), (&json!("counter"), &json!("Ravi's Tea")));
         assert_eq!(line["change_minor"], -35);
@@ -376,14 +367,7 @@ fn cancelled_or_offline_paid_request_cannot_be_paid_online() {
         assert_eq!(bank.submit(&[kiran.pay(&tea, 700).item])[0]["outcome"], "settled");
         assert_eq!(pay(&tea), "code-paid");
 
-        let request = "01".repeat(8);
-        let question = json!({
-            "author": rice.author.to_string(),
-            "at": at,
-            "about": request,
-            "signature": rice.inquire(people.base(), &request, at).to_string(),
-        });
-        people.ok("/v1/account/withdrawn", &question);
+        people.ok("/v1/account/withdrawn", &people.question(&rice, &"01".repeat(8)));
         assert_eq!(pay(&rice), "request-over");
         assert_eq!([balance(bank, &paid), balance(bank, &back)], [50 + 700, 50]);
         audited(bank);

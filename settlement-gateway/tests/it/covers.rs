@@ -1,6 +1,6 @@
 //! Shop cover, the staff's decisions on a double spend, and the maximums for offline payments.
 
-use crate::client::Api;
+use crate::client::{Api, enrolment};
 use crate::desk::{agree, deed, member};
 use crate::gateway::{DAY, Running, Setup, advance, audited, balance, device, new_home, open};
 use crate::gateway::{midday_zone, set_midday_zone, until};
@@ -25,9 +25,7 @@ fn signed_claims(people: &Api, shop: &Person, sales: &[&Made]) -> Value {
         .iter()
         .map(|it| [BASE64.encode(&it.item), BASE64.encode(&shop.receipt(it, Accepted))]);
     let about = json!({ "claims": Vec::from_iter(items) }).to_string();
-    let at = people.read("/v1/bank")["now_ms"].as_u64().unwrap() / 1_000;
-    let signature = shop.inquire(people.base(), &about, at).to_string();
-    json!({ "author": shop.author.to_string(), "at": at, "about": about, "signature": signature })
+    people.question(shop, &about)
 }
 
 pub fn provision(bank: &Api, minor: u64) {
@@ -144,11 +142,7 @@ fn two_people_pay_write_off_and_lift_the_block() {
         bank.submit(&sales.map(|it| it.item));
         assert_eq!(bank.post("/v1/debts/pay", &paid).0, 409, "the pool is empty");
         provision(bank, 1_000);
-        let phone = device(bank, 9);
-        let limit = json!({
-            "account": hers, "author": phone.author.to_string(), "limit_minor": 100,
-            "sealing_key": phone.sealing.public().to_string(),
-        });
+        let limit = enrolment(&hers, &device(bank, 9), 100);
         assert!(
             bank.post("/v1/limits", &limit).1["detail"].as_str().unwrap().contains("case unblock")
         );

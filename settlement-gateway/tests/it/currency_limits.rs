@@ -2,7 +2,6 @@
 
 use crate::client::Api;
 use crate::command_line::{self, connect, fails, spawn_with};
-use crate::counter::PASSWORD;
 use crate::events::text;
 use crate::gateway::{Setup, keep_in_directory, new_home};
 use hundi_gateway_runtime::config::settings::{Settings, from_file};
@@ -52,11 +51,7 @@ fn customer(bank: &Api, people: &Api, currencies: &[&str]) -> (Api, Vec<[String;
         bank.ok(&format!("/v1/accounts/{from}/fund"), &json!({ "amount_minor": 1_000_000_000 }));
         let holder = json!({ "account": from, "phone": "+91 98765 43210", "tier": 1, "same_person": login.is_some() });
         let link = bank.ok("/v1/holders", &holder);
-        if login.is_none() {
-            let secret = text(&link["url"]).split_once("#set=").unwrap().1;
-            let body = json!({ "secret": secret, "password": PASSWORD });
-            login = Some(people.with_token(text(&people.ok("/v1/passwords", &body)["token"])));
-        }
+        login.get_or_insert_with(|| people.choose_password(&link));
         accounts.push([from, to]);
     }
     (login.unwrap(), accounts)

@@ -2,30 +2,22 @@
 //! from any browser, but a thief cannot.
 
 use crate::client::Api;
-use crate::counter::{PASSWORD, customer};
+use crate::counter::customer;
 use crate::gateway::{Setup, audited, exhaust, open};
 use hundi_people::Person;
 use serde_json::{Value, json};
-use std::time::{SystemTime, UNIX_EPOCH};
 
 /// Adds a password login to an existing account, and returns the logged-in client.
 pub fn with_password(bank: &Api, people: &Api, account: &str, phone: &str) -> Api {
     let holder = json!({ "account": account, "phone": phone, "tier": 1 });
-    let link = bank.ok("/v1/holders", &holder);
-    let secret = link["url"].as_str().unwrap().split_once("#set=").unwrap().1;
-    let chosen = json!({ "secret": secret, "password": PASSWORD });
-    let login = people.ok("/v1/passwords", &chosen);
-    people.with_token(login["token"].as_str().unwrap())
+    people.choose_password(&bank.ok("/v1/holders", &holder))
 }
 
 /// Sends a request that is signed with the device's key.
 pub fn ask_by(people: &Api, device: &Person, path: &str, about: Option<&str>) -> (u16, Value) {
-    let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
-    let signed = device.inquire(people.base(), about.unwrap_or_default(), at).to_string();
-    let mut question =
-        json!({ "author": device.author.to_string(), "at": at, "signature": signed });
-    if let Some(about) = about.filter(|about| *about != "login") {
-        question["about"] = json!(about);
+    let mut question = people.question(device, about.unwrap_or_default());
+    if about.is_none() {
+        question.as_object_mut().unwrap().remove("about");
     }
     people.post(path, &question)
 }

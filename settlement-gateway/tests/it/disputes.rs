@@ -3,14 +3,11 @@
 use crate::client::Api;
 use crate::counter::customer;
 use crate::desk::{agree, deed, member};
+use crate::events::text;
 use crate::gateway::{Setup, at_a_bank, audited, balance, open};
 use crate::offline_orders::Sale;
 use serde_json::{Value, json};
 use std::thread;
-
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap()
-}
 
 /// Records a dispute, and returns the path that confirms it.
 pub fn dispute(bank: &Api, against: &str, payment: &str) -> String {
@@ -88,10 +85,7 @@ fn dispute_refunds_only_what_a_payee_has_and_only_once() {
         assert_eq!(confirm(bank, &against_her, Some(1))["code"], "returned");
         assert_eq!(confirm(bank, &against_her, None)["status"], "confirmed");
         let path = dispute(bank, &his, &sale);
-        bank.ok(
-            "/v1/operations",
-            &json!({ "kind": "withdraw", "account": his, "amount_minor": 600 }),
-        );
+        bank.withdraw(&his, 600);
         assert_eq!(confirm(bank, &path, None)["code"], "funds");
         assert_eq!(confirm(bank, &path, Some(1_001))["code"], "returned");
         assert_eq!(bank.post(&path, &json!({ "refund_minor": -1 })).0, 422);

@@ -20,7 +20,6 @@ mod tariffs;
 mod upgrade;
 
 use crate::client::Api;
-use crate::counter::PASSWORD;
 use crate::events::{all, text};
 use crate::gateway::{Setup, advance, audited, balance, init, midday_zone, until};
 use crate::policy::new_key;
@@ -150,10 +149,7 @@ impl Customer {
             let holder = json!({ "account": account, "phone": phone, "tier": 3, "same_person": login.is_some() });
             let link = staff.ok("/v1/holders", &holder);
             login.get_or_insert_with(|| {
-                let secret = text(&link["url"]).split_once("#set=").unwrap().1;
-                let body = json!({ "secret": secret, "password": PASSWORD });
-                let api = public.with_token(text(&public.ok("/v1/passwords", &body)["token"]));
-                (api, text(&link["holder"]).to_owned())
+                (public.choose_password(&link), text(&link["holder"]).to_owned())
             });
             accounts.push(account);
         }

@@ -20,6 +20,7 @@ use crate::client::Api;
 use crate::command_line::{connect, init, json, spawn_with, unused};
 use crate::counter::{PASSWORD, customer};
 use crate::desk::{deed, member};
+use crate::events::text;
 use crate::gateway::{self, Running, Setup, audited};
 use crate::offline_policy::{Family, caps};
 use crate::passkeys::{self, Device};
@@ -154,10 +155,6 @@ fn phone(customer: usize) -> String {
 
 fn act(api: &Api, path: &str) -> Value {
     api.ok(path, &json!({}))
-}
-
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap()
 }
 
 fn choose(door: &Api, link: &Value) -> (u16, Value) {

@@ -342,21 +342,11 @@ pub fn device(api: &Api, seed: u8) -> Person {
 /// units.
 pub fn open(api: &Api, name: &str, seed: u8, fund: u64, limit: u64) -> (Person, String) {
     let device = device(api, seed);
-    let opened = api.ok("/v1/accounts", &json!({ "name": name, "currency": "INR" }));
-    let account = opened["account"].as_str().unwrap().to_owned();
+    let account = api.open_account(name);
     let path = format!("/v1/accounts/{account}/fund");
     let funded = api.ok(&path, &json!({ "amount_minor": fund }));
     assert_eq!(funded["balance_minor"], fund);
-    let granted = api.ok(
-        "/v1/grants",
-        &json!({
-            "account": account,
-            "author": device.author.to_string(),
-            "sealing_key": device.sealing.public().to_string(),
-            "limit_minor": limit,
-        }),
-    );
-    assert_eq!(granted["serial"], 1);
+    assert_eq!(api.grant(&account, &device, limit)["serial"], 1);
     (device, account)
 }
 

@@ -89,13 +89,7 @@ fn with_banks(settings: &str, test: impl FnOnce(&mut Bank, &mut Bank)) {
 
 fn enrol(staff: &Api, public: &Api, phone: &Person) -> Customer {
     let customer = Customer::open(staff, public, phone.author.bank.0.into(), &["INR"]);
-    let grant = json!({
-        "account": customer.accounts[0],
-        "author": phone.author.to_string(),
-        "sealing_key": phone.sealing.public().to_string(),
-        "limit_minor": LIMIT,
-    });
-    staff.ok("/v1/grants", &grant);
+    staff.grant(&customer.accounts[0], phone, LIMIT);
     customer
 }
 

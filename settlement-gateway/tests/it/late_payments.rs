@@ -20,10 +20,7 @@ fn short_account_owes_a_late_payment_until_money_arrives() {
         let (ravi, his) = open(bank, "Ravi", 2, 1, 1);
         let sales = [100, 600].map(|minor| asha.pay(&ravi, minor));
         advance(bank, 110 * DAY);
-        bank.ok(
-            "/v1/operations",
-            &json!({ "kind": "withdraw", "account": hers, "amount_minor": 650 }),
-        );
+        bank.withdraw(&hers, 650);
         let verdicts = json!(bank.submit(&sales.each_ref().map(|it| it.item.clone())));
         assert_eq!(column(&verdicts, "outcome"), json!(["settled", "contested"]));
         assert_eq!([balance(bank, &hers), balance(bank, &his)], [0, 351]);

@@ -15,10 +15,7 @@ use serde_json::json;
 
 /// Has `courier` hand in a parcel, and returns the notices that `reader` can open.
 fn carry(people: &Api, courier: &Person, parcel: &[Vec<u8>], reader: &Person) -> Vec<Notice> {
-    let at = people.read("/v1/bank")["now_ms"].as_u64().unwrap() / 1_000;
-    let signature = courier.inquire(people.base(), "parcel", at).to_string();
-    let author = courier.author.to_string();
-    let question = json!({ "author": author, "at": at, "about": "parcel", "signature": signature });
+    let question = people.question(courier, "parcel");
     let parcel = container::encode(parcel.iter().map(Vec::as_slice)).unwrap();
     let (status, answers) = hand_in(people, &question, &parcel);
     assert_eq!(status, 200);
@@ -122,10 +119,7 @@ fn mailed_reports_file_one_complaint_and_freeze_only_an_older_phone_of_the_accou
         let [(lost, account), (stranger, _)] = [1, 2].map(|seed| open(bank, "A", seed, 500, 100));
         advance(bank, 40 * DAY);
         let new = device(bank, 3);
-        let (author, key) = (new.author.to_string(), new.sealing.public().to_string());
-        let grant =
-            json!({ "account": account, "author": author, "sealing_key": key, "limit_minor": 100 });
-        bank.ok("/v1/grants", &grant);
+        bank.grant(&account, &new, 100);
         let news = carry(&people, &new, &[new.dispatch(0, 1, Vec::new())], &new).remove(0).news;
         assert_eq!(news.unwrap().devices[0].author, lost.author);
 

@@ -23,11 +23,7 @@ impl User {
     fn open(staff: &Api, public: &Api, number: u8) -> Self {
         let (customer, phone) =
             (Customer::open(staff, public, number.into(), &["INR"]), device(staff, number));
-        let grant = json!({
-            "account": customer.accounts[0], "author": phone.author.to_string(),
-            "sealing_key": phone.sealing.public().to_string(), "limit_minor": LIMIT,
-        });
-        staff.ok("/v1/grants", &grant);
+        staff.grant(&customer.accounts[0], &phone, LIMIT);
         Self { customer, phone }
     }
 
@@ -131,10 +127,7 @@ fn refused_part_and_debt_are_amounts_of_one_payment() {
         advance(staff, 110 * DAY);
         let (account, minor) = (&asha.customer.accounts[0], FUNDS - 6_000 - 300);
         until(staff, &format!("/v1/accounts/{account}"), |it| it["reserved_minor"] == 0);
-        staff.ok(
-            "/v1/operations",
-            &json!({ "kind": "withdraw", "account": account, "amount_minor": minor }),
-        );
+        staff.withdraw(account, minor);
         staff.submit(&[late.item]);
         let owed = staff.read(&format!("/v1/payments/{}", late.id));
         let shown =

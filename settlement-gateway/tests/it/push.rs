@@ -21,7 +21,6 @@ use p256::ecdsa::{Signature, VerifyingKey};
 use serde_json::{Value, json};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, mpsc};
-use std::time::{SystemTime, UNIX_EPOCH};
 use web_push_native::p256::SecretKey;
 use web_push_native::p256::elliptic_curve::sec1::ToSec1Point;
 
@@ -54,9 +53,7 @@ async fn service() -> (String, mpsc::Receiver<(String, HeaderMap, Bytes)>) {
 }
 
 fn wish(people: &Api, phone: &Person, about: &str) -> (u16, Value) {
-    let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
-    let signature = phone.inquire(people.base(), about, at).to_string();
-    people.post("/v1/account/push", &json!({ "author": phone.author.to_string(), "at": at, "about": about, "signature": signature }))
+    people.post("/v1/account/push", &people.question(phone, about))
 }
 
 fn subscription(endpoint: &str) -> String {

@@ -1,7 +1,7 @@
 //! Money on phones: `funds` errors, recalls, and the balance that renewal leaves online.
 
 use crate::client::Api;
-use crate::counter::PASSWORD;
+use crate::devices::with_password;
 use crate::events::text;
 use crate::gateway::{DAY, Setup, advance, audited, balance, device, init, open, place, until};
 use crate::orders::Order;
@@ -11,17 +11,14 @@ use hundi_node::home::Home;
 use hundi_people::{Payee, Person};
 use serde_json::{Value, json};
 
-fn log_in(staff: &Api, public: &Api, account: &str, phone: &str) -> Api {
-    let link = staff.ok("/v1/holders", &json!({ "account": account, "phone": phone, "tier": 1 }));
-    let secret = text(&link["url"]).split_once("#set=").unwrap().1;
-    let login = public.ok("/v1/passwords", &json!({ "secret": secret, "password": PASSWORD }));
-    public.with_token(text(&login["token"]))
-}
-
 /// Creates a customer whose whole balance of `minor` is on their phone.
 fn all_offline(staff: &Api, public: &Api, seed: u8, minor: u64) -> Wallet {
     let (device, account) = open(staff, "Asha", seed, minor, minor);
-    Wallet { api: log_in(staff, public, &account, &format!("98765 400{seed}")), account, device }
+    Wallet {
+        api: with_password(staff, public, &account, &format!("98765 400{seed}")),
+        account,
+        device,
+    }
 }
 
 /// Sets a device's limit, which renews it at once. Returns the online balance that is left.
@@ -106,13 +103,12 @@ async fn recall_releases_only_what_the_phone_signs_or_after_the_claim_deadline()
     crate::command_line::copy(home.dir(), &copy);
     let (gateway, public) = Setup::default().start(&home).await;
     let requested = gateway.with(move |staff| {
-        let opened = staff.ok("/v1/accounts", &json!({ "name": "Asha", "currency": "INR" }));
-        let (phone, account) = (device(staff, 21), text(&opened["account"]).to_owned());
+        let (phone, account) = (device(staff, 21), staff.open_account("Asha"));
         staff.ok(&format!("/v1/accounts/{account}/fund"), &json!({ "amount_minor": 1_000 }));
         let (author, sealing) = (phone.author.to_string(), phone.sealing.public().to_string());
         let limit = json!({ "account": account, "author": author, "sealing_key": sealing, "limit_minor": 1_000 });
         staff.ok("/v1/limits", &limit);
-        let api = log_in(staff, &public, &account, "98765 40021");
+        let api = with_password(staff, &public, &account, "98765 40021");
         let path = format!("/v1/devices/{author}/recall");
         assert_eq!(api.post(&format!("/v1/devices/{author}/recall/cancel"), &json!({})).0, 404);
         let recall = api.ok(&path, &json!({ "keep_online_minor": 400 }));

@@ -92,16 +92,6 @@ fn asks(people: &Api, phone: &Person, path: &str, what: &str) -> Value {
     people.ok(path, &json!({ "author": phone.author.to_string(), "at": at, "signature": phone.inquire(people.base(), what, at).to_string() }))
 }
 
-pub(crate) fn logged_in(people: &Api, phone: &Person) -> Api {
-    logged_in_at(people, phone, now())
-}
-
-fn logged_in_at(people: &Api, phone: &Person, at: u64) -> Api {
-    let author = phone.author.to_string();
-    let question = json!({ "author": author, "at": at, "signature": phone.inquire(people.base(), "login", at).to_string() });
-    people.with_token(text(&people.ok("/v1/logins/device", &question)["token"]))
-}
-
 fn set(bank: &Api, phone: &Person, minor: Option<u64>) -> Value {
     bank.ok("/v1/limits", &json!({ "author": phone.author.to_string(), "limit_minor": minor, "by_score": minor.is_none() }))
 }

@@ -1,13 +1,12 @@
 //! Verified shops, the waiting period for new customers, guardians, and attempts to bypass these
 //! controls.
 
-use crate::client::Api;
-use crate::counter::{PASSWORD, customer};
+use crate::client::{Api, enrolment};
+use crate::counter::customer;
 use crate::gateway::{Setup, audited, balance, device, open, until};
 use hundi_gateway_runtime::config::BackOffice;
 use serde_json::{Value, json};
 use std::thread;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 /// Returns the admin API path of the customer who logs in with this phone number.
 fn holder(bank: &Api, phone: &str) -> String {
@@ -173,10 +172,7 @@ fn guardian_views_and_limits_ward_until_guardianship_ends() {
         let again = json!({ "account": account, "phone": "+91 98765 00000", "tier": 1 });
         let link = bank.ok("/v1/holders", &again);
         assert!(guardian.ends_with(link["holder"].as_str().unwrap()), "the same number");
-        let secret = link["url"].as_str().unwrap().split_once("#set=").unwrap().1;
-        let chosen = json!({ "secret": secret, "password": PASSWORD });
-        let login = people.ok("/v1/passwords", &chosen);
-        let next = people.with_token(login["token"].as_str().unwrap());
+        let next = people.choose_password(&link);
         assert_eq!(next.read("/v1/wards")["wards"], json!([]));
         assert_eq!(next.get(&statement).0, 404);
         audited(bank);
@@ -239,12 +235,7 @@ fn offline_limit_is_capped_by_guardian_allowance() {
             bank.ok(&format!("{ward}/guard"), &json!({ "phone": "+91 98765 43210" }));
             let path = ward.replace("/v1/holders", "/v1/wards") + "/allowance";
             meera.ok(&path, &allowance);
-            let device = device(bank, seed);
-            let limit = json!({
-                "account": account, "author": device.author.to_string(), "limit_minor": 400_000,
-                "sealing_key": device.sealing.public().to_string(),
-            });
-            let shown = bank.ok("/v1/limits", &limit);
+            let shown = bank.ok("/v1/limits", &enrolment(&account, &device(bank, seed), 400_000));
             let halves = shown["grants"].as_array().unwrap().iter().skip(1);
             let granted = halves.map(|it| it["limit_minor"].as_u64().unwrap()).sum::<u64>();
             // Staff see the limit in force, and which guardian caps it.
@@ -278,20 +269,13 @@ fn session_opened_before_guardianship_cannot_bypass_it() {
         let (device, account) = open(bank, "Tara", 11, 10_000, 4_000);
         let (_, other) = open(bank, "Ravi", 12, 1_000, 500);
         customer(bank, &people, "Meera", "+91 98765 43210", 0);
-        let log_in = || {
-            let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
-            let signature = device.inquire(people.base(), "login", at).to_string();
-            let author = device.author.to_string();
-            let body = json!({ "author": author, "at": at, "signature": signature });
-            people.with_token(people.ok("/v1/logins/device", &body)["token"].as_str().unwrap())
-        };
-        let before = log_in();
+        let before = people.log_in(&device);
         assert_eq!(pay(&before, "a", &other, 1).0, 200);
         let login = json!({ "account": account, "phone": "+91 98765 43211", "tier": 1 });
         bank.ok("/v1/holders", &login);
         let guarded = json!({ "phone": "+91 98765 43210" });
         bank.ok(&format!("{}/guard", holder(bank, "98765 43211")), &guarded);
         assert_eq!(pay(&before, "b", &other, 1).0, 401);
-        assert_eq!(log_in().read("/v1/guardian")["guardian"]["name"], "Meera");
+        assert_eq!(people.log_in(&device).read("/v1/guardian")["guardian"]["name"], "Meera");
     });
 }

@@ -6,7 +6,6 @@ use crate::desk::{agree, deed, member};
 use crate::events::text;
 use crate::gateway::{at_a_bank, balance, device, open};
 use crate::passkeys::{self, Device};
-use crate::risk::logged_in;
 use serde_json::{Value, json};
 
 /// Returns a client with a new API key of `owner` that has all scopes, and the key's path.
@@ -252,7 +251,7 @@ fn freezing_a_phone_withdraws_the_consents_that_its_owner_gave() {
     at_a_bank(|bank, people| {
         let [(lost, hers), (phone, his)] =
             [("Asha", 11), ("Ravi", 12)].map(|(name, seed)| open(bank, name, seed, 100, 1));
-        let [asha, ravi] = [&lost, &phone].map(|it| logged_in(&people, it));
+        let [asha, ravi] = [&lost, &phone].map(|it| people.log_in(it));
         let share = |owner: &Api, with: &str| {
             let terms = json!({ "role": "owner", "with": with, "scope": "lines", "purpose": "Budget", "days": 9, "history_months": 1 });
             owner.ok("/v1/consents", &terms)["id"].take()

@@ -116,10 +116,7 @@ fn refused_sale_is_a_debt_that_blocks_closing() {
         let (ravi, his) = open(bank, "Ravi", 2, 1, 1);
         let parts = asha.pay_in_parts(&ravi, [200, 100]);
         submit(bank, &parts);
-        bank.ok(
-            "/v1/operations",
-            &json!({ "kind": "withdraw", "account": his, "amount_minor": 300 }),
-        );
+        bank.withdraw(&his, 300);
         bank.submit(&Vec::from_iter(parts.iter().map(|it| ravi.receipt(it, RefusedDeclined))));
         let queue = &bank.read("/v1/debts")["debts"];
         let shown =

@@ -7,6 +7,7 @@ mod gstr1;
 use crate::client::Api;
 use crate::counter::{PASSWORD, customer};
 use crate::devices::ask_by;
+use crate::events::text;
 use crate::gateway::{Setup, advance, open};
 use hundi_gateway_runtime::config::BackOffice;
 use hundi_gateway_types::base::time_zone::Zone;
@@ -22,10 +23,6 @@ fn wallet(bank: &Api, public: &Api, name: &str, seed: u8) -> (Api, String, Perso
     let (device, account) = open(bank, name, seed, 100_000, 10_000);
     let (_, login) = ask_by(public, &device, "/v1/logins/device", Some("login"));
     (public.with_token(text(&login["token"])), account, device)
-}
-
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap()
 }
 
 fn items(value: &Value) -> &[Value] {

@@ -16,15 +16,8 @@ use hundi_people::Person;
 use serde_json::{Value, json};
 use std::io::Write;
 use std::net::TcpStream;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 const BOX: &str = "192.168.4.1-0123456789abcdef0123";
-
-pub fn question(people: &Api, device: &Person, about: &str) -> Value {
-    let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
-    let signature = device.inquire(people.base(), about, at).to_string();
-    json!({ "author": device.author.to_string(), "at": at, "about": about, "signature": signature })
-}
 
 pub fn hand_in(people: &Api, question: &Value, parcel: &[u8]) -> (u16, Vec<u8>) {
     let request = hundi_kit::http::agent().post(format!("{}/v1/parcel", people.base()));
@@ -43,8 +36,10 @@ fn courier_receives_records_only_for_payers_in_submitted_bundle() {
         forged[last] ^= 1;
         let parcel = container::encode([&paid.item[..], &forged, b"chai"]).unwrap();
         let network = bank.read("/v1/status")["network"].as_str().unwrap().parse().unwrap();
-        let signed = |about| question(&people, &courier, about);
-        for nobody in [json!({}), signed("login")] {
+        let signed = |about| people.question(&courier, about);
+        let mut login = signed("login");
+        login["about"] = json!("login");
+        for nobody in [json!({}), login] {
             assert_eq!(hand_in(&people, &nobody, &parcel).0, 401);
         }
         assert_eq!(hand_in(&people, &signed("parcel"), b"").0, 400);
@@ -79,7 +74,7 @@ fn stalled_uploads_of_one_customer_block_no_other_courier() {
     Setup::default().run(|bank, people| {
         let [(slow, _), (courier, _)] =
             [("Asha", 11), ("Babu", 12)].map(|(name, seed)| open(bank, name, seed, 1, 1));
-        let signed = |device: &Person| question(&people, device, "parcel");
+        let signed = |device: &Person| people.question(device, "parcel");
         let (address, mut stalled) = (people.base().strip_prefix("http://").unwrap(), Vec::new());
         wait_for("a refusal", || {
             let head = format!(
@@ -112,13 +107,13 @@ fn village_settings_set_hub_address_and_longer_grant_validity() {
         let link = format!("https://pay.example/?box={BOX}");
         let set = bank.ok(&path, &json!({ "box": link, "payments": 30, "days": 7 }));
         assert_eq!(set, json!({ "box": BOX, "payments": 30, "days": 7 }));
-        assert_eq!(people.ok("/v1/account", &question(&people, &asha, ""))["box"], BOX);
+        assert_eq!(people.ok("/v1/account", &people.question(&asha, ""))["box"], BOX);
 
         let limit = json!({ "author": asha.author.to_string(), "limit_minor": 10_000 });
         let grants = bank.ok("/v1/limits", &limit)["grants"].clone();
         let newest = grants.as_array().unwrap().last().unwrap();
-        let left = newest["expiry"].as_u64().unwrap()
-            - question(&people, &asha, "")["at"].as_u64().unwrap();
+        let left =
+            newest["expiry"].as_u64().unwrap() - people.question(&asha, "")["at"].as_u64().unwrap();
         assert_eq!(left.div_ceil(86_400), 7, "{newest}");
         assert_eq!(bank.ok(&path, &json!({})), usual);
         for (body, terms) in [
@@ -166,7 +161,7 @@ fn village_name_is_normalised_and_reported_to_phone() {
         let [(asha, first), (_, second)] =
             [("Asha", 11), ("Ravi", 12)].map(|(name, seed)| open(bank, name, seed, 500, 100));
         let [first, second] = [first, second].map(|it| format!("/v1/accounts/{it}/village"));
-        let told = || people.ok("/v1/account", &question(&people, &asha, ""))["village"].clone();
+        let told = || people.ok("/v1/account", &people.question(&asha, ""))["village"].clone();
         assert_eq!((told(), &bank.read("/v1/villages")["villages"]), (Value::Null, &json!([])));
         for wrong in ["..", "a\u{0}b", &"x".repeat(65)] {
             let (status, problem) = bank.post(&first, &json!({ "village": wrong, "days": 9 }));
@@ -329,7 +324,7 @@ fn contact_of_a_shop_that_only_receives_counts_and_survives_a_restart() {
         let (bank, shop) =
             (&gateway.api, settle(&gateway.api, 11, 9, &json!({ "village": "Amla" })));
         assert_eq!(contact(bank), Value::Null);
-        people.ok("/v1/account", &question(&people, &shop, ""));
+        people.ok("/v1/account", &people.question(&shop, ""));
         noted = contact(bank);
         // The job has stored the contact once its next round has begun.
         for count in 2..4 {

@@ -29,10 +29,7 @@ fn claim(bank: &Api, voucher: &Value, shop: &Person) -> String {
 
 /// Submits voucher claims from a phone, and returns the bank's verdict on each.
 fn hand_in(bank: &Api, people: &Api, phone: &Person, claims: &[String]) -> Vec<&'static str> {
-    let (about, at) = (claims.join(" "), bank.read("/v1/status")["time"].as_u64().unwrap());
-    let signature = phone.inquire(people.base(), &about, at).to_string();
-    let question = json!({ "author": phone.author.to_string(), "at": at, "about": about, "signature": signature });
-    let answers = people.ok("/v1/account/vouchers", &question);
+    let answers = people.ok("/v1/account/vouchers", &people.question(phone, &claims.join(" ")));
     let word = |code| read(bank, code).1.about().unwrap().3.unwrap().word();
     answers["codes"].as_array().unwrap().iter().map(word).collect()
 }
@@ -228,7 +225,7 @@ fn device_bound_voucher_needs_signature_and_double_signing_is_flagged() {
     at_a_bank(|bank, people| {
         let [(asha, hers), (ravi, his), (meena, _)] = [("Asha", 10), ("Ravi", 11), ("Meena", 12)]
             .map(|(name, seed)| open(bank, name, seed, 10_001, 1));
-        let wallet = crate::risk::logged_in(&people, &asha);
+        let wallet = people.log_in(&asha);
         let make = |phone: &Person| {
             wallet
                 .move_by(

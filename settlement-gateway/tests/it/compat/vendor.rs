@@ -97,8 +97,7 @@ fn approval_waiting_period_and_per_user_access_are_enforced() {
         .says(400, "Insufficient balance. Available: 100.0");
 
     let link = staff.ok(&format!("/v1/holders/{asha}/link"), &json!({}));
-    let secret = text(&link["url"]).split_once("#set=").unwrap().1;
-    site.public.ok("/v1/passwords", &json!({ "secret": secret, "password": PASSWORD }));
+    site.public.choose_password(&link);
     let own = anonymous.bearer(text(&login("asha@example.com", PASSWORD).is(200)["jwtToken"]));
     own.act(&format!("/api/wallets/transfer-to-offline/{asha}?amount=30")).is(200);
     pay(&own, &asha, &codes(&own, &asha)[0], 10, NEAR).says(200, "Offline payment successful.");

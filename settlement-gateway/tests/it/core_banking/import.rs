@@ -3,13 +3,11 @@
 use super::{Bank, FRONTS, Front, SAVINGS, at_core, link, rupees};
 use crate::client::Api;
 use crate::command_line::{command, fails};
+use crate::desk::newcomers::joining;
 use crate::desk::{agree, deed, member};
 use crate::events::text;
-use crate::gateway::{Setup, advance, audited, balance, device, init};
-use data_encoding::BASE32_NOPAD;
+use crate::gateway::{Setup, advance, audited, balance, init};
 use hundi_kit::wait::wait_for;
-use hundi_ledger::join::JoiningDevice;
-use hundi_ledger::sign::SecretKey;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::fs;
@@ -59,21 +57,8 @@ fn secrets(dir: &Path) -> Vec<String> {
 
 /// Joins with a new phone. Returns its six digits, unless the invitation is refused.
 fn join(staff: &Api, public: &Api, secret: &str, seed: u8) -> Option<String> {
-    let phone = device(staff, seed);
-    let joining = JoiningDevice {
-        network: text(&staff.read("/v1/status")["network"]).parse().unwrap(),
-        author: phone.author,
-        sealing: phone.sealing.public(),
-        origin: public.base(),
-        invitation: BASE32_NOPAD.decode(secret.as_bytes()).unwrap().try_into().unwrap(),
-    };
-    let body = json!({
-        "invitation": secret,
-        "author": phone.author.to_string(),
-        "sealing_key": phone.sealing.public().to_string(),
-        "signature": joining.sign(&SecretKey::from_seed(&[seed; 32])).to_string(),
-    });
-    (public.post("/v1/join", &body).0 == 200).then(|| joining.digits())
+    let (body, digits) = joining(staff, public, secret, seed);
+    (public.post("/v1/join", &body).0 == 200).then_some(digits)
 }
 
 fn account(report: &Value, index: usize) -> String {

@@ -13,7 +13,6 @@ use hundi_ledger::sign::SecretKey;
 use hundi_node::engine::board::{Answer, Label, PARCEL_BYTES_MAX, Parcel, Question, Sender};
 use serde_json::{Value, json};
 use std::thread;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 const DINNER: &str = "d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1";
 
@@ -243,12 +242,16 @@ fn gateway_stores_latest_sync_data_of_each_group_member() {
     Setup::default().run(|bank, people| {
         let (device, _) = open(bank, "Asha", 11, 5_000, 4_000);
         let visit = |about: &str, body: &[u8]| {
-            let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
-            let signature = device.inquire(people.base(), about, at).to_string();
-            let question = json!({ "author": device.author.to_string(), "at": at, "about": about, "signature": signature });
-            let request = ureq::post(format!("{}/v1/groups", people.base())).header("hundi-question", question.to_string());
+            let mut question = people.question(&device, about);
+            question["about"] = json!(about);
+            let request = ureq::post(format!("{}/v1/groups", people.base()))
+                .header("hundi-question", question.to_string());
             match request.send(body) {
-                Ok(mut answer) => Ok(codec::decode::<Answer>(&answer.body_mut().read_to_vec().unwrap(), usize::MAX).unwrap()),
+                Ok(mut answer) => Ok(codec::decode::<Answer>(
+                    &answer.body_mut().read_to_vec().unwrap(),
+                    usize::MAX,
+                )
+                .unwrap()),
                 Err(ureq::Error::StatusCode(status)) => Err(status),
                 Err(error) => panic!("{error}"),
             }
@@ -256,7 +259,8 @@ fn gateway_stores_latest_sync_data_of_each_group_member() {
         let question = |member: u8, stamp: u32, bytes: usize| {
             let key = SecretKey::from_seed(&[member; 32]);
             let sender = Sender { key: key.public(), sealing: SealingKey([member; 32]) };
-            let has = Label { group: [7; 16], sender, seen: [(sender.id(), stamp)].into(), roster: 1 };
+            let has =
+                Label { group: [7; 16], sender, seen: [(sender.id(), stamp)].into(), roster: 1 };
             let parcel = (bytes > 0).then(|| Parcel::new(has.clone(), vec![1; bytes], &key));
             Question { has, skips: [].into(), parcel }
         };

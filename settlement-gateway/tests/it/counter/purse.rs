@@ -1,23 +1,20 @@
 //! Online payments that draw on offline funds: the request includes entries that return the
 //! device's unspent funds to the account, and the account then pays.
 
-use super::{PASSWORD, customer};
+use super::customer;
 use crate::client::Api;
+use crate::devices::with_password;
 use crate::gateway::{Setup, audited, balance, device, open};
 use data_encoding::HEXLOWER;
 use hundi_people::{Made, Payee, Person};
 use serde_json::{Value, json};
-use std::time::{SystemTime, UNIX_EPOCH};
 
 /// Creates a logged-in customer with 50.00, of which 40.00 is reserved for a device's offline
 /// payments.
 fn with_50(bank: &Api, people: &Api, seed: u8) -> (Person, Api, String) {
     let (device, account) = open(bank, "Asha", seed, 5_000, 4_000);
-    let holder = json!({ "account": account, "phone": format!("98765 400{seed}"), "tier": 1 });
-    let link = bank.ok("/v1/holders", &holder);
-    let secret = link["url"].as_str().unwrap().split_once("#set=").unwrap().1;
-    let login = people.ok("/v1/passwords", &json!({ "secret": secret, "password": PASSWORD }));
-    (device, people.with_token(login["token"].as_str().unwrap()), account)
+    let asha = with_password(bank, people, &account, &format!("98765 400{seed}"));
+    (device, asha, account)
 }
 
 fn recall(device: &mut Person, minor: u64) -> Made {
@@ -55,18 +52,15 @@ fn online_payment_using_offline_funds_counts_as_one_payment() {
         // The device's payments to its own account appear in no staff, customer or phone list,
         // statement or daily report.
         let list = format!("/v1/accounts/{from}/payments");
-        let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
-        let question = |about: &str| {
-            let signature = device.inquire(people.base(), about, at).to_string();
-            json!({ "author": device.author.to_string(), "at": at, "about": about, "signature": signature })
-        };
+        let question = |about: &str| people.question(&device, about);
         let of_phone = people.ok("/v1/account/payments", &question("limit=5"));
         for told in [bank.read(&list), asha.read(&list), of_phone] {
             let [only] = &told["payments"].as_array().unwrap()[..] else { panic!("{told}") };
             assert_eq!([&only["id"], &only["other_name"]], [&paid["id"], &json!("Ravi")]);
         }
         let lines = people.ok("/v1/account", &question(""))["lines"].clone();
-        let mut moved: Vec<_> = lines.as_array().unwrap().iter().map(|it| it["change_minor"].as_i64()).collect();
+        let mut moved: Vec<_> =
+            lines.as_array().unwrap().iter().map(|it| it["change_minor"].as_i64()).collect();
         moved.sort_unstable();
         assert_eq!(moved, [Some(-3_000), Some(5_000)]);
         let today = bank.read("/v1/days")["today"].as_str().unwrap().to_owned();
@@ -141,12 +135,8 @@ fn anonymous_payer_name_is_visible_to_staff_only() {
 fn late_payment_to_closed_account_is_listed_for_staff() {
     Setup::default().run(|bank, _people| {
         let (mut mala, _) = open(bank, "Mala", 11, 5_000, 4_000);
-        let opened = bank.ok("/v1/accounts", &json!({ "name": "Zoya", "currency": "INR" }));
-        let (zoya, account) = (device(bank, 12), opened["account"].as_str().unwrap());
-        let (author, sealing) = (zoya.author.to_string(), zoya.sealing.public().to_string());
-        let enrolment =
-            json!({ "account": account, "author": author, "sealing_key": sealing, "limit_minor": 0 });
-        bank.ok("/v1/grants", &enrolment);
+        let (zoya, account) = (device(bank, 12), &bank.open_account("Zoya"));
+        bank.grant(account, &zoya, 0);
         let late = mala.pay(&zoya, 1_250);
         bank.ok(&format!("/v1/accounts/{account}/close"), &json!({}));
         let holding = || bank.read("/v1/closed-accounts")["accounts"].clone();
@@ -156,10 +146,7 @@ fn late_payment_to_closed_account_is_listed_for_staff() {
             [&holding()[0]["account"], &holding()[0]["balance_minor"]],
             [&json!(account), &json!(1_250)]
         );
-        bank.ok(
-            "/v1/operations",
-            &json!({ "kind": "withdraw", "account": account, "amount_minor": 1_250 }),
-        );
+        bank.withdraw(account, 1_250);
         assert_eq!(holding(), json!([]));
     });
 }
@@ -171,14 +158,8 @@ fn qr_login_starts_on_scan_and_ends_on_device_freeze() {
         let made = people.ok("/v1/logins/code", &json!({}));
         let laptop = people.with_token(made["token"].as_str().unwrap());
         assert_eq!(laptop.get("/v1/me").0, 401);
-        let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
-        let scan = |about: &str| {
-            let signature = device.inquire(people.base(), about, at).to_string();
-            let author = device.author.to_string();
-            let question =
-                json!({ "author": author, "at": at, "about": about, "signature": signature });
-            people.post("/v1/account/login", &question).0
-        };
+        let scan =
+            |about: &str| people.post("/v1/account/login", &people.question(&device, about)).0;
         let code = made["code"].as_str().unwrap();
         assert_eq!([&code[..40], code, code].map(scan), [400, 200, 200]);
         assert_eq!(laptop.read("/v1/me")["name"], "Asha");

@@ -3,11 +3,10 @@
 use super::{deed, member};
 use crate::client::Api;
 use crate::counter::customer;
-use crate::gateway::{Setup, audited};
+use crate::gateway::{Setup, audited, device};
 use data_encoding::BASE32_NOPAD;
 use hundi_ledger::join::JoiningDevice;
 use hundi_ledger::sign::SecretKey;
-use hundi_people::Person;
 use serde_json::{Value, json};
 
 #[test]
@@ -56,11 +55,16 @@ fn declined_applicant_may_apply_again() {
 /// Joins with an invitation from a new phone. Returns the status, the response and the confirmation
 /// digits that the phone displays.
 pub fn join(bank: &Api, people: &Api, invited: &Value, seed: u8) -> (u16, Value, String) {
-    let status = bank.read("/v1/status");
-    let network = status["network"].as_str().unwrap().parse().unwrap();
-    let sealing = status["sealing_key"].as_str().unwrap().parse().unwrap();
-    let phone = Person::new(network, sealing, seed);
     let secret = invited["url"].as_str().unwrap().split_once("#join=").unwrap().1;
+    let (body, digits) = joining(bank, people, secret, seed);
+    let (status, answer) = people.post("/v1/join", &body);
+    (status, answer, digits)
+}
+
+/// Returns the body with which a new phone joins, and the digits that the phone displays.
+pub fn joining(bank: &Api, people: &Api, secret: &str, seed: u8) -> (Value, String) {
+    let network = bank.read("/v1/status")["network"].as_str().unwrap().parse().unwrap();
+    let phone = device(bank, seed);
     let invitation = BASE32_NOPAD.decode(secret.as_bytes()).unwrap().try_into().unwrap();
     let (author, sealing, origin) = (phone.author, phone.sealing.public(), people.base());
     let newcomer = JoiningDevice { network, author, sealing, origin, invitation };
@@ -70,8 +74,7 @@ pub fn join(bank: &Api, people: &Api, invited: &Value, seed: u8) -> (u16, Value,
         "sealing_key": sealing.to_string(),
         "signature": newcomer.sign(&SecretKey::from_seed(&[seed; 32])).to_string(),
     });
-    let (status, answer) = people.post("/v1/join", &body);
-    (status, answer, newcomer.digits())
+    (body, newcomer.digits())
 }
 
 #[test]

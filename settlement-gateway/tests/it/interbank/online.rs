@@ -111,6 +111,7 @@ fn lost_repeated_and_late_requests_pay_at_most_once() {
         assert!(late.len() > 2 && late.iter().all(|it| deliver(url, it).0 == 200));
         assert_eq!([one.gain(), two.gain()], [-100, 100]);
         assert_eq!(deliver(url, b"{}").0, 401);
+        assert_eq!([65_536, 65_537].map(|bytes| deliver(url, &vec![b' '; bytes]).0), [401, 413]);
     });
 }
 
@@ -176,13 +177,7 @@ fn quote_for_own_bank_includes_own_shard() {
 fn wallets_get_cleared_payments_by_entry_and_pending_total() {
     with_banks(MEMBER, |one, two| {
         let till = device(&two.staff, 9).at_bank(BankNumber(2));
-        let grant = json!({
-            "account": two.customer.accounts[0],
-            "author": till.author.to_string(),
-            "sealing_key": till.sealing.public().to_string(),
-            "limit_minor": 100,
-        });
-        two.staff.ok("/v1/grants", &grant);
+        two.staff.grant(&two.customer.accounts[0], &till, 100);
         let (here, there) = (one.phone.pay(&two.phone, 300), one.phone.pay(&till, 400));
         let receipts = [(&two.phone, &here), (&till, &there)]
             .map(|(payee, paid)| payee.receipt(paid, PayeeVerdict::Accepted));

@@ -1,9 +1,9 @@
 //! Clearing of offline payments, caps, and settlement windows.
 
-use super::{MEMBER, deliver, next_day, sync, with_banks};
+use super::{MEMBER, next_day, sync, with_banks};
 use crate::events::{all, text};
 use crate::gateway::advance;
-use crate::villages::{hand_in, question};
+use crate::villages::hand_in;
 use hundi_kit::wait::wait_for;
 use hundi_ledger::record::receipt::PayeeVerdict::{Accepted, RefusedDeclined};
 use hundi_transports::container;
@@ -88,7 +88,7 @@ fn receipts_that_overtake_their_payments_apply_without_a_rescan() {
         let [accepted, refused] = [300, 40].map(|it| one.phone.pay(&two.phone, it));
         let public = &one.customer.api;
         let upload = |parcel: &[u8]| {
-            assert_eq!(hand_in(public, &question(public, &one.phone, "parcel"), parcel).0, 200);
+            assert_eq!(hand_in(public, &public.question(&one.phone, "parcel"), parcel).0, 200);
         };
         upload(&two.staff.download("/v1/records"));
         let receipts =
@@ -141,14 +141,6 @@ fn member_without_windows_settles_by_hand_beside_files() {
         two.command(&["operate", "receive-window", "5", "--currency", "INR", "--bank", "1"]);
         sync(one, two);
         assert_eq!((two.gain(), one.open_settlements()), (500, vec![]));
-    });
-}
-
-#[test]
-fn oversized_message_is_refused_unread() {
-    with_banks(MEMBER, |one, _| {
-        let status = |bytes| deliver(one.customer.api.base(), &vec![b' '; bytes]).0;
-        assert_eq!([65_536, 65_537].map(status), [401, 413]);
     });
 }
 

@@ -2,7 +2,7 @@
 
 use super::{FUNDS, act, at_bank, caps, delegate, link, order, pay, types};
 use crate::client::Api;
-use crate::counter::{PASSWORD, code, customer};
+use crate::counter::{code, customer};
 use crate::events::text;
 use crate::gateway::{DAY, Setup, advance, balance};
 use serde_json::{Value, json};
@@ -144,8 +144,7 @@ fn a_password_reset_suspends_delegations_but_a_first_password_does_not() {
         let [asha, ravi] = bank.wallets(["Asha", "Ravi"]);
         let path = format!("/v1/delegations/{}", delegate(&asha, &ravi, &caps(500, 900)));
         let state_after = |issued: &Value| {
-            let secret = text(&issued["url"]).split_once("#set=").unwrap().1;
-            bank.public.ok("/v1/passwords", &json!({ "secret": secret, "password": PASSWORD }));
+            bank.public.choose_password(issued);
             ravi.api.read(&path)["state"].clone()
         };
         let holder = json!({ "account": asha.account, "phone": "98765 40011", "tier": 1 });

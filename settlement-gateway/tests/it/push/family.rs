@@ -9,20 +9,8 @@ use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
 use std::time::Duration;
 
-fn signed(public: &Api, phone: &Person, about: &str) -> Value {
-    let at = public.read("/v1/bank")["now_ms"].as_u64().unwrap() / 1_000;
-    let signature = phone.inquire(public.base(), about, at).to_string();
-    json!({ "author": phone.author.to_string(), "at": at, "about": about, "signature": signature })
-}
-
 fn view(public: &Api, phone: &Person, about: &str) -> Value {
-    public.ok("/v1/account/family", &signed(public, phone, about))
-}
-
-pub(super) fn log_in(public: &Api, phone: &Person) -> Api {
-    let mut login = signed(public, phone, "login");
-    login.as_object_mut().unwrap().remove("about");
-    public.with_token(text(&public.ok("/v1/logins/device", &login)["token"]))
+    public.ok("/v1/account/family", &public.question(phone, about))
 }
 
 /// A fixture in which Asha is the guardian of Ravi, who may spend up to 500 per payment.
@@ -37,17 +25,17 @@ impl Family {
         let [asha, ravi, shop] = [("Asha", 11), ("Ravi", 12), ("Tea", 13)]
             .map(|(name, seed)| open(bank, name, seed, 10_000, 400).0);
         let policy = json!({ "payment_max_minor": 500, "offline_max_minor": 400 });
-        let invited = log_in(public, &asha)
+        let invited = public
+            .log_in(&asha)
             .ok("/v1/minors", &json!({ "to": ravi.author.to_string(), "policy": policy }));
         assert_eq!(view(public, &ravi, "")["notices"][0]["what"], "family-minor");
-        log_in(public, &ravi)
-            .ok(&format!("/v1/minors/{}/accept", text(&invited["id"])), &json!({}));
+        public.log_in(&ravi).ok(&format!("/v1/minors/{}/accept", text(&invited["id"])), &json!({}));
         Self { asha, ravi, shop }
     }
 
     fn pay(&self, public: &Api, minor: u64, asks: bool) -> Value {
         let body = json!({ "to": self.shop.author.to_string(), "amount_minor": minor, "ask_guardian": asks });
-        log_in(public, &self.ravi).move_by(&minor.to_string(), "/v1/payments", &body).1
+        public.log_in(&self.ravi).move_by(&minor.to_string(), "/v1/payments", &body).1
     }
 }
 
@@ -87,7 +75,7 @@ async fn a_guardian_is_notified_once_of_each_payment_refusal_and_request() {
             shop,
             json!({ "lock_required": false, "mandates": [], "approvals": [], "notices": [] })
         );
-        let malformed = signed(&public, &family.asha, "after=soon");
+        let malformed = public.question(&family.asha, "after=soon");
         assert_eq!(public.post("/v1/account/family", &malformed).0, 400);
     };
     gateway.with(test).await;
@@ -108,10 +96,10 @@ async fn weekly_digest_totals_spending_and_is_announced_once() {
         family.pay(&public, 600, false);
         let request = family.pay(&public, 600, true);
         let approve = format!("/v1/approvals/{}/approve", text(&request["approval"]["id"]));
-        log_in(&public, &family.asha).ok(&approve, &json!({}));
+        public.log_in(&family.asha).ok(&approve, &json!({}));
         advance(bank, 7 * DAY);
 
-        let asha = log_in(&public, &family.asha);
+        let asha = public.log_in(&family.asha);
         let week = &asha.read("/v1/family/digest?weeks_ago=1")["members"][0];
         let totals =
             ["name", "spent_minor", "payments", "refusals", "overrides"].map(|it| &week[it]);
@@ -120,7 +108,7 @@ async fn weekly_digest_totals_spending_and_is_announced_once() {
         let week = &asha.read("/v1/family/digest")["members"][0];
         assert_eq!([&week["spent_minor"], &week["previous_minor"]], [0, 700]);
         assert_eq!(asha.get("/v1/family/digest?weeks_ago=13").1["code"], "period");
-        assert_eq!(log_in(&public, &family.ravi).read("/v1/family/digest")["members"], json!([]));
+        assert_eq!(public.log_in(&family.ravi).read("/v1/family/digest")["members"], json!([]));
         family.asha
     };
     let mut asha = gateway.with(spend).await;

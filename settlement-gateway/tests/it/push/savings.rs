@@ -1,6 +1,5 @@
 //! Money from a customer's own savings causes no notification.
 
-use super::family::log_in;
 use super::{AUTH, secret, service, subscription, wish};
 use crate::client::Api;
 use crate::core_banking::{Front, link, rail, start_core, transfer};
@@ -22,7 +21,7 @@ async fn transfer_from_savings_and_returned_transfer_are_not_pushed() {
         let (phone, account) = open(bank, "Ravi", 11, 10_000, 400);
         link(bank, &core, &account, "100001");
         wish(&public, &phone, &subscription(&format!("{origin}/ravi")));
-        let ravi = log_in(&public, &phone);
+        let ravi = public.log_in(&phone);
         for (direction, status) in [("from_savings", "succeeded"), ("to_savings", "failed")] {
             core.set_blocked("100001", status == "failed");
             let sent = transfer(&ravi, direction, 500).1;

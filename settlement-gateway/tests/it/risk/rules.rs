@@ -1,6 +1,6 @@
 //! Each fraud rule, applied to live payments and back-tested on past ones.
 
-use super::{ASHA, SHOP, after, asks, at_a_bank, close, limit, logged_in, mark, newest, now, set};
+use super::{ASHA, SHOP, after, asks, at_a_bank, close, limit, mark, newest, now, set};
 use crate::client::Api;
 use crate::counter::customer;
 use crate::events::text;
@@ -52,7 +52,7 @@ fn velocity_rule_counts_concurrent_payments() {
 #[test]
 fn amount_and_new_payee_rules_use_payers_own_history() {
     after(40, 51, |bank, people, phone| {
-        let (asha, (_, stranger)) = (logged_in(&people, &phone), open(bank, "Ravi", 12, 100, 100));
+        let (asha, (_, stranger)) = (people.log_in(&phone), open(bank, "Ravi", 12, 100, 100));
         rule(bank, json!({ "rule": "amount", "action": "refuse" }));
         rule(bank, json!({ "rule": "new_payee", "action": "refuse", "above": 200 }));
         assert_eq!(pays(&asha, SHOP, 50_001), json!(["amount"]));
@@ -108,8 +108,7 @@ fn double_spend_rule_blocks_online_payments_from_same_account() {
         let (asha, from) = customer(bank, &people, "Asha", "+91 98765 43210", 10_000);
         let (shop, to) = open(bank, "Ravi", 12, 100, 100);
         let mut phone = crate::gateway::device(bank, 11);
-        let sealing = phone.sealing.public().to_string();
-        bank.ok("/v1/grants", &json!({ "account": from, "author": phone.author.to_string(), "sealing_key": sealing, "limit_minor": 500 }));
+        bank.grant(&from, &phone, 500);
         rule(bank, json!({ "rule": "contradicted", "action": "refuse" }));
         assert_eq!(pays(&asha, &to, 100), Value::Null);
         let copy = phone.log.clone();
@@ -198,7 +197,7 @@ fn risky_offline_payment_settles_but_lowers_offline_limit() {
 #[test]
 fn risk_rule_is_backtested_on_last_month_of_payments() {
     after(61, 51, |bank, people, mut phone| {
-        let (asha, (shop, to)) = (logged_in(&people, &phone), open(bank, "Ravi", 12, 100, 100));
+        let (asha, (shop, to)) = (people.log_in(&phone), open(bank, "Ravi", 12, 100, 100));
         let half = newest(&set(bank, &phone, None));
         let pay = |key, minor: u64| {
             asha.move_by(key, "/v1/payments", &json!({ "to": to, "amount_minor": minor })).1["id"]
@@ -261,7 +260,7 @@ fn small_or_split_payments_do_not_bypass_new_payee_rule() {
 #[test]
 fn large_and_unusual_amounts_add_up_per_payee() {
     after(40, 51, |bank, people, phone| {
-        let (asha, (_, other)) = (logged_in(&people, &phone), open(bank, "Ravi", 12, 100, 100));
+        let (asha, (_, other)) = (people.log_in(&phone), open(bank, "Ravi", 12, 100, 100));
         rule(bank, json!({ "rule": "amount", "action": "refuse" }));
         assert_eq!(
             [40_000, 40_000, 15_000].map(|it| pays(&asha, SHOP, it).is_null()),
@@ -314,14 +313,11 @@ fn flow_rules_see_other_payers_incoming_money_and_new_phones() {
         set("fan_out", "off");
 
         set("new_device", "refuse");
-        let log_in = || {
-            super::logged_in_at(&people, &till, bank.read("/v1/status")["time"].as_u64().unwrap())
-        };
+        let log_in = || people.log_in(&till);
         advance(bank, 2 * crate::gateway::DAY);
         let (owner, thief) = (log_in(), crate::gateway::device(bank, 13));
         assert!(is_paid(&owner, &other, 1_500));
-        let (author, sealing) = (thief.author.to_string(), thief.sealing.public().to_string());
-        bank.ok("/v1/grants", &json!({ "account": payee, "author": author, "sealing_key": sealing, "limit_minor": 0 }));
+        bank.grant(&payee, &thief, 0);
         assert!(!is_paid(&owner, &account, 1_500));
         advance(bank, 3 * 3_600);
         assert!(is_paid(&log_in(), &account, 1_500));

@@ -130,8 +130,7 @@ impl<'a> Town<'a> {
         let accounts = Vec::from_iter(customers.iter().map(|it| it.accounts[0].clone()));
         let enrol = |(seed, account): (u8, &String)| {
             let it = device(staff, seed);
-            let (author, key) = (it.author.to_string(), it.sealing.public().to_string());
-            staff.ok("/v1/grants", &json!({ "account": account, "author": author, "sealing_key": key, "limit_minor": FUNDS }));
+            staff.grant(account, &it, FUNDS);
             it
         };
         let mut payers: Vec<Person> = (1..).zip(&accounts).map(enrol).collect();

@@ -127,7 +127,7 @@ fn clock_jump_hides_consents_without_deleting_them() {
         let [kept, withdrawn] =
             [ravi, mira].map(|it| it.ok("/v1/consents", &terms("owner", &hers, "lines")));
         let log_in_ahead = |days| {
-            set_trusted_skew(bank, &clock, days);
+            set_trusted_skew(bank, clock, days);
             let login = json!({ "phone": "98765 43210", "password": crate::counter::PASSWORD });
             public.with_token(text(&public.ok("/v1/logins", &login)["token"]))
         };

@@ -3,7 +3,6 @@
 
 use super::{claim, hand_in, sheet};
 use crate::gateway::{DAY, advance, at_a_bank, balance, open, until};
-use crate::risk::logged_in;
 use serde_json::json;
 
 #[test]
@@ -13,7 +12,7 @@ fn issuer_cannot_reclaim_voucher_that_shop_accepted_offline() {
             [("Asha", 10), ("Asha", 11), ("Ravi", 12)]
                 .map(|(name, seed)| open(bank, name, seed, 10_001, 1));
         bank.ok(&format!("/v1/accounts/{hers}/merge"), &json!({ "other": second }));
-        let wallet = logged_in(&people, &asha);
+        let wallet = people.log_in(&asha);
         for route in ["cancel", "staff", "redeem", "other-account", "phone", "other-phone", "close"]
         {
             let made = wallet.move_by(route, "/v1/vouchers", &json!({ "amount_minor": 500 })).1;
