@@ -2,20 +2,18 @@
 //! ignores a 401. Its sessions are therefore extended while in use, and tokens issued by its
 //! previous server are accepted.
 
-use chacha20poly1305::Nonce;
-use chacha20poly1305::aead::Aead;
 use data_encoding::BASE64URL_NOPAD;
 use hmac::{Hmac, KeyInit, Mac};
 use hundi_gateway_service::auth::passwords;
 use hundi_gateway_service::error::Problem;
-use hundi_gateway_service::idempotency::replay::cipher;
-use hundi_gateway_service::{Service, random};
+use hundi_gateway_service::{Service, secrets};
 use hundi_gateway_storage::db::collections::Collection;
+use hundi_gateway_storage::db::secret::Secret;
 use hundi_gateway_storage::db::{compat, holders, logins};
 use hundi_journal::account::CustomerId;
 use hundi_risk::DAY;
 use hundi_service::pasted;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use sha2::Sha256;
 
 /// Idle timeout of a legacy app's session, in seconds.
@@ -27,16 +25,8 @@ const SECRET_BYTES_MIN: usize = 32;
 /// Substrings of the default JWT secrets published in the legacy app's source code.
 const PUBLISHED: [&str; 2] = ["hackathon", "change"];
 
-const SECRETS: Collection<SealedSecret> = Collection::of("imported signing secret");
-
-/// The legacy server's JWT signing secret (`SECRET_KEY`), encrypted under a key that is not in
-/// database backups.
-#[derive(PartialEq, Serialize, Deserialize)]
-struct SealedSecret {
-    salt: [u8; 16],
-    sealing_key: [u8; 32],
-    ciphertext: Vec<u8>,
-}
+/// The legacy server's JWT signing secret (`SECRET_KEY`).
+const SECRETS: Collection<Secret> = Collection::of("imported signing secret");
 
 /// Extends the expiry of a legacy app's session, at most once a day.
 pub async fn extend(app: &Service, token: &str) -> Result<(), Problem> {
@@ -63,10 +53,7 @@ pub(crate) async fn store_secret(
     if dry_run {
         return Ok(());
     }
-    let (salt, sealing_key) = (random()?, app.sealing.0);
-    let sealed =
-        cipher(app, salt, sealing_key).await?.encrypt(&Nonce::default(), secret.as_bytes());
-    let sealed = SealedSecret { salt, sealing_key, ciphertext: sealed.map_err(Problem::internal)? };
+    let sealed = secrets::seal(app, &secret).await?;
     let replace = [SECRETS.forgetting(b"payapp"), SECRETS.adding(b"payapp", None, &sealed)?];
     app.with_db(move |db| db.change(&replace).map(drop)).await
 }
@@ -86,11 +73,8 @@ async fn verify(app: &Service, token: &str) -> Result<Option<Claims>, Problem> {
     });
     let Some((signed, claims, signature)) = parts else { return Ok(None) };
     let Some(stored) = app.with_db(|db| SECRETS.get(db, b"payapp")).await? else { return Ok(None) };
-    // Decryption is impossible if the bank's encryption key has been retired since the import.
-    let Ok(cipher) = cipher(app, stored.salt, stored.sealing_key).await else { return Ok(None) };
-    let secret =
-        cipher.decrypt(&Nonce::default(), &*stored.ciphertext).map_err(Problem::internal)?;
-    let mac = Hmac::<Sha256>::new_from_slice(&secret).map_err(Problem::internal)?;
+    let Some(secret) = secrets::open(app, &stored).await? else { return Ok(None) };
+    let mac = Hmac::<Sha256>::new_from_slice(secret.as_bytes()).map_err(Problem::internal)?;
     Ok(mac.chain_update(signed).verify_slice(&signature).is_ok().then_some(claims))
 }
 

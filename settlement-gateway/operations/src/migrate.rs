@@ -4,6 +4,7 @@
 //! can be restored at any time.
 
 mod holds;
+mod plain_secrets;
 mod recovery_records;
 
 use crate::dto::upgrade::Upgrade;
@@ -70,6 +71,7 @@ pub async fn run(app: &Service) -> Result<(), Problem> {
     }
     holds::adopt_funded(app).await?;
     adopt_debts(app).await?;
+    plain_secrets::seal(app).await?;
     let key = converted_key(app).await?;
     if app.with_db(move |db| CONVERTED.get(db, &key)).await?.is_none() {
         holds::adopt_bills(app).await?;

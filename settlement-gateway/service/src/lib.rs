@@ -27,6 +27,7 @@ pub mod posting;
 pub mod rbac;
 pub mod reach;
 pub mod safety;
+pub mod secrets;
 pub mod signing;
 pub mod state;
 pub mod validate;

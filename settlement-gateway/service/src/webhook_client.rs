@@ -9,7 +9,6 @@ use crate::error::Problem;
 use crate::run_on_thread;
 use hundi_gateway_runtime::config::webhooks::Webhooks;
 use hundi_gateway_storage::db::feed::Event;
-use hundi_gateway_storage::db::integrations::Webhook;
 use hundi_gateway_types::base::clock::Clock;
 use ipnet::IpNet;
 use jiff::fmt::rfc2822::DateTimeParser;
@@ -217,9 +216,10 @@ fn parse_retry_after(text: &str, now: u64) -> Option<u64> {
 }
 
 /// Delivers `(delivery id, event)` pairs in order, stopping at the first failure or when the batch
-/// runs out of time.
+/// runs out of time. `secret` is `None` if the gateway cannot decrypt it.
 pub async fn deliver_batch(
-    hook: Webhook,
+    url: String,
+    secret: Option<String>,
     events: Vec<(String, Event)>,
     client: Client,
 ) -> Result<BatchOutcome, Problem> {
@@ -231,7 +231,7 @@ pub async fn deliver_batch(
             && is_wanted()
             && let Some((id, event)) = events.next()
         {
-            match deliver_event(&client, &hook, &id, &event) {
+            match deliver_event(&client, &url, secret.as_deref(), &id, &event) {
                 Ok(()) => posted.last = Some(event.cursor),
                 Err(refused) => posted.failure = Some(refused),
             }
@@ -244,7 +244,8 @@ pub async fn deliver_batch(
 
 fn deliver_event(
     client: &Client,
-    hook: &Webhook,
+    url: &str,
+    secret: Option<&str>,
     id: &str,
     event: &Event,
 ) -> Result<(), DeliveryError> {
@@ -253,11 +254,14 @@ fn deliver_event(
         is_gone: false,
         retry_after: 0,
     };
+    let secret = secret.ok_or_else(|| {
+        refused("the bank has lost this webhook's secret: remove the webhook and create it again")
+    })?;
     let body = serde_json::to_vec(&event.linked()).map_err(|error| refused(&error.to_string()))?;
     // Use real time even if the gateway runs on a simulated clock: the webhook receiver checks this
     // timestamp against its own clock.
     let at = Clock::system().now().cast_signed();
-    let signer = standardwebhooks::Webhook::new(hook.secret.as_deref().unwrap_or_default());
+    let signer = standardwebhooks::Webhook::new(secret);
     let signature = signer
         .and_then(|it| it.sign(id, at, &body))
         .map_err(|error| refused(&error.to_string()))?;
@@ -268,7 +272,7 @@ fn deliver_event(
         ("webhook-timestamp", &at),
         ("webhook-signature", &signature),
     ];
-    let (status, retry_after) = client.post(&hook.url, &headers, &body).map_err(|error| {
+    let (status, retry_after) = client.post(url, &headers, &body).map_err(|error| {
         refused(match error {
             Error::HostNotFound => "the host name does not resolve to a permitted address",
             Error::Timeout(_) => "the request timed out after 10 seconds",

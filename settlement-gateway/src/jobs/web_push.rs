@@ -12,10 +12,11 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::jobs::{Job, Next};
 use hundi_gateway_service::run_on_thread;
 use hundi_gateway_service::webhook_client::Client;
-use hundi_gateway_service::{Service, parse, secret};
+use hundi_gateway_service::{Service, parse, secret, secrets};
 use hundi_gateway_storage::db::Database;
 use hundi_gateway_storage::db::feed::Event;
 use hundi_gateway_storage::db::push::{SENDER, SINGLETON_ID, Sender, WALLETS, Wallet};
+use hundi_gateway_storage::db::secret::Secret;
 use hundi_gateway_types::base::clock::Clock;
 use hundi_journal::account::CustomerId;
 use hundi_ledger::id::AuthorId;
@@ -66,7 +67,8 @@ enum PushOutcome {
 struct Pusher {
     app: Arc<Service>,
     client: Client,
-    vapid: Option<Arc<Vapid>>,
+    /// The stored signing key and its signer, so that a poll needs no call to the HSM.
+    vapid: Option<(Secret, Arc<Vapid>)>,
     /// Unsent notifications by device id. While a delivery task runs for a device, it owns the
     /// earlier notifications and only new ones collect here.
     waiting: BTreeMap<String, Queue>,
@@ -87,15 +89,19 @@ pub(super) fn job() -> Job {
 
 impl Pusher {
     /// Queues notifications for new events, then sends them until the next poll is due. Returns
-    /// `false` if the bank has no Web Push signing key yet.
+    /// `false` if the bank has no Web Push signing key.
     async fn poll(&mut self) -> Result<bool, Problem> {
         let Some(sender) = self.app.with_db(|db| SENDER.get(db, SINGLETON_ID)).await? else {
             return Ok(false);
         };
-        let key = signer(&sender)?;
-        self.vapid.take_if(|it| it.key != key);
-        let new = || Arc::new(Vapid::new(key, self.app.public_url.clone()));
-        let vapid = Arc::clone(self.vapid.get_or_insert_with(new));
+        if self.vapid.as_ref().is_none_or(|(stored, _)| *stored != sender.secret) {
+            let key = signer(&self.app, &sender).await?;
+            let vapid = key.map(|it| Arc::new(Vapid::new(it, self.app.public_url.clone())));
+            self.vapid = vapid.map(|it| (sender.secret.clone(), it));
+        }
+        let Some(vapid) = self.vapid.as_ref().map(|(_, it)| Arc::clone(it)) else {
+            return Ok(false);
+        };
         let more = self.claim_page(sender).await;
         let next_poll =
             Instant::now() + if matches!(more, Ok(true)) { Duration::ZERO } else { POLL_INTERVAL };
@@ -270,11 +276,14 @@ async fn post_one(
         .await?;
     let subscription = app.with_db(move |db| WALLETS.get(db, &key.0)).await?;
     let Some(wallet) = subscription.filter(|_| !is_stopped) else { return Ok(PushOutcome::Gone) };
-    let Some((public, auth)) = encryption_keys(&wallet.at) else { return Ok(PushOutcome::Gone) };
-    let mut text = json!({ "note": note, "language": wallet.at.language }).to_string().into_bytes();
+    let auth = secrets::open(app, &wallet.auth).await?;
+    let Some((public, auth)) = auth.and_then(|it| encryption_keys(&wallet.p256dh, &it)) else {
+        return Ok(PushOutcome::Gone);
+    };
+    let mut text = json!({ "note": note, "language": wallet.language }).to_string().into_bytes();
     text.resize(text.len().next_multiple_of(PADDING_BYTES), b' ');
     let sealed = web_push_native::encrypt(text, &public, &auth).map_err(Problem::internal)?;
-    let (url, ttl) = (wallet.at.endpoint.clone(), TTL_SECONDS.to_string());
+    let (url, ttl) = (wallet.endpoint.clone(), TTL_SECONDS.to_string());
     let token = vapid.header(&url, Clock::system().now());
     let reply = run_on_thread(move |_| {
         let headers = [

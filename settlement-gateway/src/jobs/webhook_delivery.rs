@@ -14,7 +14,7 @@ use hundi_gateway_operations::events::feed::{self, EVENTS_MAX, EventFilter, REST
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::jobs::Job;
 use hundi_gateway_service::webhook_client::{self, RETRY_AFTER_MAX};
-use hundi_gateway_service::{Service, parse, secret};
+use hundi_gateway_service::{Service, parse, secret, secrets};
 use hundi_gateway_storage::db::feed::Event;
 use hundi_gateway_storage::db::holders;
 use hundi_gateway_storage::db::integrations::{StoredWebhook, WEBHOOKS};
@@ -211,7 +211,12 @@ async fn deliver(app: &Service, id: RowId, has_news: bool) -> Result<bool, Probl
         events.retain(|it| types.is_empty() || is_wanted(it));
         let events = ids::identify(app, events).await?;
         let client = app.outbound.client(app.outbound.networks(&leased.who));
-        let posted = webhook_client::deliver_batch(leased.hook.clone(), events, client).await?;
+        let key = match &leased.hook.secret {
+            Some(stored) if !events.is_empty() => secrets::open(app, stored).await?,
+            _ => None,
+        };
+        let posted =
+            webhook_client::deliver_batch(leased.hook.url.clone(), key, events, client).await?;
         held = leased.clone();
         if let Some(after) = posted.is_complete.then(|| part.next.to_string()).or(posted.last) {
             (held.hook.after, held.hook.failing) = (after, None);

@@ -65,6 +65,7 @@ pub mod risk;
 pub mod rows;
 pub mod sale_refunds;
 pub mod sales;
+pub mod secret;
 pub mod slips;
 pub(crate) mod sql;
 pub mod sqlite;

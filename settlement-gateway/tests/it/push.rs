@@ -2,6 +2,7 @@
 
 mod family;
 mod savings;
+mod secrets;
 
 use crate::client::Api;
 use crate::counter::customer;

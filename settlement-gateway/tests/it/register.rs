@@ -1,6 +1,7 @@
 //! Customer databases from earlier releases open without data loss. The fixtures are in
 //! `testnet/released`; to write new ones, set `KEEP` to a directory.
 
+use crate::gateway::place;
 use hundi_api::phone_wallet::Contact;
 use hundi_gateway_storage::db::conformance::{
     assert_back_office_fixtures, assert_collection_fixtures, write_back_office_fixtures,
@@ -8,11 +9,25 @@ use hundi_gateway_storage::db::conformance::{
 };
 use hundi_gateway_storage::db::sqlite::Sqlite;
 use hundi_gateway_storage::db::{Database, Device, Guest, Invitation, InvitationId};
-use hundi_gateway_storage::journal::AccountRow;
+use hundi_gateway_storage::journal::{AccountRow, open_with_db};
+use hundi_gateway_storage::paths::db_file;
 use hundi_journal::account::CustomerId;
 use hundi_ledger::id::{PublicKey, SealingKey};
 use hundi_ledger::money::{Amount, Currency};
+use hundi_node::home::Home;
 use std::path::Path;
+
+/// Runs `work` on a stopped gateway's customer database, in SQLite or PostgreSQL.
+pub async fn with_stopped_db(home: &Home, work: impl FnOnce(&dyn Database) + Send + 'static) {
+    let (location, unused) = (place(home).await, tempfile::tempdir().unwrap());
+    let (file, network) = (db_file(home), home.network().unwrap().id());
+    let done = tokio::task::spawn_blocking(move || {
+        let journal = unused.path().join("journal");
+        let db = open_with_db(&location, &journal, &file, network).unwrap().1;
+        work(&*db);
+    });
+    done.await.unwrap();
+}
 
 /// Returns three invitations: one unused, one awaiting confirmation, and one completed for an
 /// existing account.

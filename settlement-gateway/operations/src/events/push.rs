@@ -9,8 +9,7 @@ use hundi_gateway_payments::payments::{list, requests};
 use hundi_gateway_service::current_customer::find_open_account;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::webhook_client;
-use hundi_gateway_service::{Service, secret};
-use hundi_gateway_storage::db::Database;
+use hundi_gateway_service::{Service, secret, secrets};
 use hundi_gateway_storage::db::external::bookings::BOOKINGS;
 use hundi_gateway_storage::db::feed::Event;
 use hundi_gateway_storage::db::feed::OCCURRENCES;
@@ -44,10 +43,33 @@ pub enum SubscriptionAction {
     Unsubscribe,
 }
 
-/// Decodes the bank's VAPID signing key.
-pub fn signer(sender: &Sender) -> Result<SigningKey, Problem> {
-    let secret = HEXLOWER.decode(sender.secret.as_bytes()).map_err(Problem::internal)?;
-    SigningKey::from_slice(&secret).map_err(Problem::internal)
+/// Decrypts the bank's VAPID signing key. Returns `None` if its sealing key is lost.
+pub async fn signer(app: &Service, sender: &Sender) -> Result<Option<SigningKey>, Problem> {
+    let Some(text) = secrets::open(app, &sender.secret).await? else { return Ok(None) };
+    let bytes = HEXLOWER.decode(text.as_bytes()).map_err(Problem::internal)?;
+    SigningKey::from_slice(&bytes).map(Some).map_err(Problem::internal)
+}
+
+/// Returns the bank's VAPID signing key. Generates one on first use, and in place of a lost one,
+/// after which each wallet subscribes again at its next visit.
+async fn ensure_signer(app: &Service) -> Result<SigningKey, Problem> {
+    let old = app.with_db(|db| SENDER.get(db, SINGLETON_ID)).await?;
+    if let Some(old) = &old
+        && let Some(key) = signer(app, old).await?
+    {
+        return Ok(key);
+    }
+    let (text, after) = (secret()?, feed::head(app).await?.to_string());
+    let new = Sender { secret: secrets::seal(app, &text).await?, after, by: String::new() };
+    let stored = app.with_db(move |db| {
+        if let Some(old) = &old {
+            SENDER.replace(db, SINGLETON_ID, old, &new)?;
+        }
+        SENDER.add(db, SINGLETON_ID, None, new)
+    });
+    let stored = stored.await?;
+    let key = signer(app, &stored).await?;
+    key.ok_or_else(|| Problem::unavailable("the bank is changing its keys: try again later"))
 }
 
 /// Encodes the VAPID public key for browsers and push services: an uncompressed point in base64url.
@@ -56,15 +78,15 @@ pub fn encode_public_key(signer: &SigningKey) -> String {
 }
 
 /// Decodes a subscription's payload encryption keys. Returns `None` if they are malformed.
-pub fn encryption_keys(at: &Subscription) -> Option<(PublicKey, Auth)> {
+pub fn encryption_keys(p256dh: &str, auth: &str) -> Option<(PublicKey, Auth)> {
     let bytes = |text: &str| BASE64URL_NOPAD.decode(text.trim_end_matches('=').as_bytes()).ok();
     Some((
-        PublicKey::from_sec1_bytes(&bytes(&at.p256dh)?).ok()?,
-        <[u8; 16]>::try_from(bytes(&at.auth)?).ok()?,
+        PublicKey::from_sec1_bytes(&bytes(p256dh)?).ok()?,
+        <[u8; 16]>::try_from(bytes(auth)?).ok()?,
     ))
 }
 
-/// Applies a device's subscription request. Generates the bank's VAPID key on first use.
+/// Applies a device's subscription request.
 pub async fn update_subscription(
     app: &Service,
     author: AuthorId,
@@ -75,40 +97,37 @@ pub async fn update_subscription(
         let refused = |why| Problem::input(why).with_code(ErrorCode::Push);
         webhook_client::validate_url(&at.endpoint, &app.outbound.customer_networks)
             .map_err(refused)?;
-        if encryption_keys(at).is_none() || at.language.len() > LANGUAGE_BYTES_MAX {
+        if encryption_keys(&at.p256dh, &at.auth).is_none() || at.language.len() > LANGUAGE_BYTES_MAX
+        {
             return Err(refused("invalid push subscription: turn notifications off and on again"));
         }
     }
-    let sender = match app.with_db(|db| SENDER.get(db, SINGLETON_ID)).await? {
-        Some(sender) => sender,
-        None => {
-            let first = Sender {
-                secret: secret()?,
-                after: feed::head(app).await?.to_string(),
-                ..Sender::default()
+    let (key, id) = (encode_public_key(&ensure_signer(app).await?), author.key.0);
+    let stored = app.with_db(move |db| WALLETS.get(db, &id)).await?;
+    let new = match action {
+        SubscriptionAction::GetKey => stored.clone(),
+        SubscriptionAction::Subscribe(Subscription { endpoint, p256dh, auth, language }) => {
+            // A wallet subscribes at every visit, and sealing anew would rewrite its row each time.
+            let known = match &stored {
+                Some(it) => secrets::open(app, &it.auth).await?,
+                None => None,
             };
-            app.with_db(move |db| SENDER.add(db, SINGLETON_ID, None, first)).await?
+            let auth = match &stored {
+                Some(it) if known.as_ref() == Some(&auth) => it.auth.clone(),
+                _ => secrets::seal(app, &auth).await?,
+            };
+            let (author, account) = (author.to_string(), account.to_string());
+            Some(Wallet { author, account, endpoint, p256dh, auth, language })
         }
+        SubscriptionAction::Unsubscribe => None,
     };
-    let keep = move |db: &dyn Database| {
-        let (id, stored) = (&author.key.0, WALLETS.get(db, &author.key.0)?);
-        let new = match action {
-            SubscriptionAction::GetKey => stored.clone(),
-            SubscriptionAction::Subscribe(at) => {
-                Some(Wallet { author: author.to_string(), account: account.to_string(), at })
-            }
-            SubscriptionAction::Unsubscribe => None,
-        };
-        if new != stored {
-            let mut together = vec![WALLETS.forgetting(id)];
-            together.extend(
-                new.as_ref().map(|it| WALLETS.adding(id, Some(account.0), it)).transpose()?,
-            );
-            db.change(&together)?;
-        }
-        Ok(new.is_some())
-    };
-    Ok(PushStatus { is_on: app.with_db(keep).await?, key: encode_public_key(&signer(&sender)?) })
+    if new != stored {
+        let mut together = vec![WALLETS.forgetting(&id)];
+        together
+            .extend(new.as_ref().map(|it| WALLETS.adding(&id, Some(account.0), it)).transpose()?);
+        app.with_db(move |db| db.change(&together)).await?;
+    }
+    Ok(PushStatus { is_on: new.is_some(), key })
 }
 
 /// The payload of a push notification. The wallet builds the localised text from it.

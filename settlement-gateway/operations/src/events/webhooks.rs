@@ -15,7 +15,7 @@ use hundi_gateway_service::idempotency::IdempotencyScope;
 use hundi_gateway_service::paging::{Page, Paged, paged};
 use hundi_gateway_service::safety::recovery_records::{self, Fact};
 use hundi_gateway_service::webhook_client;
-use hundi_gateway_service::{Service, parse, random};
+use hundi_gateway_service::{Service, parse, random, secrets};
 use hundi_gateway_storage::db::integrations::{self, StoredWebhook, WEBHOOKS};
 use hundi_gateway_storage::db::revocations::Credential;
 use hundi_gateway_types::base::error_code::ErrorCode;
@@ -100,6 +100,7 @@ async fn add<By: Caller>(
         (None, Some(account)) => Some(manage::find(&app, account).await?.0),
         (None, None) => None,
     };
+    let secret = format!("whsec_{}", BASE64.encode(&[random()?, random()?].concat()));
     let hook = integrations::Webhook {
         id: id.to_string(),
         url,
@@ -108,12 +109,12 @@ async fn add<By: Caller>(
         made: app.clock.now(),
         after: feed::head(&app).await?.to_string(),
         failing: None,
-        secret: Some(format!("whsec_{}", BASE64.encode(&[random()?, random()?].concat()))),
+        secret: Some(secrets::seal(&app, &secret).await?),
     };
     let api_key = by.api_key_id().map(str::to_owned);
     let new = StoredWebhook { hook, who, api_key: api_key.clone(), replays: 0, lease: None };
     let stored = app.with_db(move |db| integrations::add_webhook(db, id.0, new, WEBHOOKS_MAX));
-    let mut stored = stored.await?.ok_or_else(|| {
+    let stored = stored.await?.ok_or_else(|| {
         Problem::conflict(format!("you have {WEBHOOKS_MAX} webhooks: remove one first"))
             .with_code(ErrorCode::ManyWebhooks)
     })?;
@@ -122,8 +123,12 @@ async fn add<By: Caller>(
         issuer.check_not_revoked(&app).await?;
     }
     // A leaked API key must not reveal the secret of a webhook that it did not create.
-    let secret =
-        stored.hook.secret.take().filter(|_| api_key.is_none() || api_key == stored.api_key);
+    let secret = match &stored.hook.secret {
+        Some(it) if api_key.is_none() || api_key == stored.api_key => {
+            secrets::open(&app, it).await?
+        }
+        _ => None,
+    };
     if stored.hook.failing.is_some() {
         let call = Call { app, by, at: stored.hook.id, number: None };
         return Ok(Webhook { secret, ..replay(call, Replay { after: None }).await? });

@@ -7,10 +7,10 @@
 
 use super::keyed;
 use crate::error::Problem;
-use crate::signing::with_keys;
+use crate::secrets::cipher;
 use crate::{Service, random};
+use chacha20poly1305::Nonce;
 use chacha20poly1305::aead::Aead;
-use chacha20poly1305::{ChaCha20Poly1305, KeyInit, Nonce};
 use data_encoding::BASE64;
 use futures::future::BoxFuture;
 use hundi_gateway_storage::db::Database;
@@ -120,7 +120,9 @@ async fn run(app: &Service, request: KeyedRequest, work: Work) -> Result<Vec<u8>
             Err(keyed::used("a request by another login or API key"))
         };
     }
-    let cipher = cipher(app, attempt.salt, attempt.sealing_key).await?;
+    let cipher = cipher(app, attempt.salt, attempt.sealing_key)
+        .await?
+        .ok_or_else(|| Problem::unavailable("the bank is changing its keys: try again later"))?;
     if let Some(stored) = attempt.response {
         if stored.is_empty() {
             return Err(Problem::conflict(
@@ -204,25 +206,6 @@ async fn claim(app: &Service, request: &KeyedRequest) -> Result<Attempt, Problem
     }
     let detail = "a request with this Idempotency-Key is still running: retry with the same key";
     Err(Problem::conflict(detail).with_code(ErrorCode::InProgress).with_retry_after(WAITS.1))
-}
-
-/// Derives a single-use cipher from `salt` and the bank's private key that matches the public
-/// `sealing_key`.
-pub async fn cipher(
-    app: &Service,
-    salt: [u8; 16],
-    sealing_key: [u8; 32],
-) -> Result<ChaCha20Poly1305, Problem> {
-    with_keys(app, move |keys| {
-        let key = keys.sealing.iter().find(|it| it.public().0 == sealing_key);
-        let key = key.ok_or_else(|| {
-            Problem::unavailable("the bank is changing its keys: try again later")
-        })?;
-        let shared = key.agree(&key.public()).map_err(Problem::internal)?;
-        let key = shared.derive("hundi 2026 stored response", &salt);
-        Ok(ChaCha20Poly1305::new((&*key).into()))
-    })
-    .await
 }
 
 /// Deletes a cached response if its retention period has passed.

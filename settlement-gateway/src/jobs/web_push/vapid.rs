@@ -18,7 +18,7 @@ const LIFETIME_SECONDS: u64 = 43_200;
 const ORIGINS_MAX: usize = 1_000;
 
 pub(super) struct Vapid {
-    pub(super) key: SigningKey,
+    key: SigningKey,
     /// The bank's contact URL.
     contact: Option<String>,
     /// Cached `Authorization` headers with their signing times, by push service origin.

@@ -1,6 +1,7 @@
 //! API keys and webhooks of the bank and its customers.
 
 use super::collections::Collection;
+use super::secret::Secret;
 use super::{Database, if_migrated};
 use crate::journal::StoreError;
 use hundi_gateway_types::dto::integrations::{
@@ -140,7 +141,7 @@ pub struct Webhook {
     pub failing: Option<WebhookFailure>,
     /// The secret that signs deliveries.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub secret: Option<String>,
+    pub secret: Option<Secret>,
 }
 
 /// Leaves out the secret.
