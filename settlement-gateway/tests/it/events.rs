@@ -3,7 +3,9 @@
 use crate::client::Api;
 use crate::command_line::{self, command, connect, fails, spawn};
 use crate::counter::customer;
-use crate::gateway::{Setup, open};
+use crate::gateway::{Running, Setup, init, open};
+use crate::register::with_stopped_db;
+use hundi_gateway_storage::db::feed::{self, Head, Notice, Step};
 use hundi_kit::Program;
 use hundi_kit::files::copy_dir;
 use hundi_ledger::record::receipt::PayeeVerdict::{RefusedDeclined, RefusedRequest};
@@ -156,6 +158,54 @@ fn event_socket_resumes_from_cursor_and_loses_nothing_under_load() {
         pay("c");
         assert!(matches!(socket.read().unwrap(), Message::Close(Some(why)) if why.reason == "log in again"));
     });
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cursor_skips_no_event_whose_number_a_restored_database_reuses() {
+    let dir = tempfile::tempdir().unwrap();
+    let home = init(&dir.path().join("bank"));
+    let (gateway, people) = Setup::default().start(&home).await;
+    let requested = gateway.with(move |bank| {
+        let (_, from) = customer(bank, &people, "Asha", "98765 43210", 1_000);
+        let (shop, _) = customer(bank, &people, "Shop", "98765 43211", 1_000);
+        shop.move_by("a", "/v1/requests", &json!({ "from": from, "amount_minor": 100 }));
+        let created = all(bank, "0", 100).into_iter().find(|it| it["type"] == "request.created");
+        let created = created.unwrap();
+        for after in [text(&created["cursor"]).to_owned(), created["sequence"].to_string()] {
+            assert!(!types(&all(bank, &after, 1)).contains("books.restored"));
+        }
+        created
+    });
+    let lost = requested.await;
+    gateway.stop().await;
+
+    // Put the feed back to the journal event before the request, and queue two other notices there.
+    let cursor = text(&lost["cursor"]).to_owned();
+    let parts = Vec::from_iter(cursor.split('-').map(|it| it.parse::<u64>().unwrap()));
+    let (sequence, at, number) = (parts[0], parts[1], parts[0] / 1_000_000);
+    with_stopped_db(&home, move |db| {
+        let head = Head { sequence: number * 1_000_000, at, ..Head::default() };
+        let step = Step { lost_from: Some(head.sequence + 1), ..Step::default() };
+        assert!(feed::advance(db, feed::head(db).unwrap().1, &head, &step).unwrap());
+        for (id, made) in [("first", 1), ("second", 2)] {
+            let (kind, id) = ("request.declined".to_owned(), id.to_owned());
+            let notice = Notice { kind, id, accounts: Vec::new(), made, after: number };
+            db.change(&[notice.insert_stmt().unwrap()]).unwrap();
+        }
+    })
+    .await;
+    let gateway = Running::start(&home).await;
+    let resumed = gateway.with(move |bank| {
+        // The second cursor has the form of 0.2.0.
+        for after in [cursor, format!("{sequence}-{at}")] {
+            let told = all(bank, &after, 1);
+            assert_eq!(types(&told), "books.restored request.declined request.declined");
+            assert_eq!(told[1]["sequence"], number * 1_000_000 + 1);
+            assert_eq!(all(bank, text(&told[1]["cursor"]), 1), told[2..]);
+        }
+    });
+    resumed.await;
+    gateway.stop().await;
 }
 
 #[test]

@@ -214,8 +214,8 @@ pub(crate) async fn head(app: &Service) -> Result<Cursor, Problem> {
 /// Resolves a client-supplied feed position to a cursor. Fails if the position does not exist, for
 /// example after a restore from backup.
 pub(crate) async fn resolve_cursor(app: &Service, after: StartPosition) -> Result<Cursor, Problem> {
-    let head = head(app).await?;
-    let found = app.with_journal(move |journal| after.resolve(journal, head)).await?.ok();
+    let (head, db) = (head(app).await?, Arc::clone(&app.db));
+    let found = app.with_journal(move |journal| after.resolve(journal, &*db, head)).await?.ok();
     let detail = "unknown cursor: use an event's `cursor`, 0 or now";
     found.ok_or_else(|| Problem::input(detail).with_code(ErrorCode::Cursor))
 }
@@ -255,7 +255,7 @@ pub async fn read(
     let topics = topics(app, wanted.scope.clone().unwrap_or_default()).await?;
     let (journal, db) = (Arc::clone(&app.journal), Arc::clone(&app.db));
     let part = blocking(move || {
-        let from = match after.resolve(&*journal, head)? {
+        let from = match after.resolve(&*journal, &*db, head)? {
             Ok(from) => from,
             Err(next) => {
                 let events = vec![next.event(RESTORED, String::new(), next.at)];

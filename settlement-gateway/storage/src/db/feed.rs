@@ -106,6 +106,9 @@ pub struct Head {
     pub sequence: u64,
     /// Timestamp of the last journal event included in the feed.
     pub at: u64,
+    /// The tag of the last event's cursor, or 0 if it has none.
+    #[serde(default)]
+    pub tag: u32,
     /// A nonce, new for each update, that identifies which gateway's write succeeded.
     pub by: u32,
 }
@@ -213,6 +216,11 @@ pub fn advance(
         all.push(guarded(ADD, ACCOUNT_EVENTS.adding(&key, Some(*account), event)?));
     }
     Ok(db.change(&all)?.first() == Some(&1))
+}
+
+/// Returns the stored event with this sequence number.
+pub fn event(db: &dyn Database, sequence: u64) -> Result<Option<Event>, StoreError> {
+    EVENTS.get(db, &sequence.to_be_bytes())
 }
 
 /// Returns a page of stored events after `sequence`, for one account or for the whole bank.

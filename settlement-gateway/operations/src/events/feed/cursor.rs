@@ -1,7 +1,8 @@
 //! Feed cursors: positions in the event feed, and their validation after a restore from backup.
 
 use hundi_gateway_service::error::Problem;
-use hundi_gateway_storage::db::feed::Event;
+use hundi_gateway_storage::db::Database;
+use hundi_gateway_storage::db::feed::{self, Event, Notice};
 use hundi_gateway_storage::journal::{JournalStore, StoreError};
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_journal::event::Event as JournalEvent;
@@ -19,18 +20,32 @@ pub(super) const SEQUENCES_PER_EVENT: u64 = 1_000_000;
 pub struct Cursor {
     pub(super) sequence: u64,
     pub(super) at: u64,
+    /// A hash of the notices since that ledger event, which reveals a restore of the database alone.
+    /// It is 0 if there are none, and for those that 0.2.0 numbered.
+    pub(super) tag: u32,
 }
 
 impl Cursor {
     /// Returns the cursor of a journal event.
     pub(super) fn from_journal_event(event: &JournalEvent) -> Self {
-        Self { sequence: event.number * SEQUENCES_PER_EVENT, at: event.at }
+        Self { sequence: event.number * SEQUENCES_PER_EVENT, at: event.at, tag: 0 }
     }
 
     /// Returns the cursor of a feed event.
     pub(crate) fn from_event(event: &Event) -> Self {
-        let at = event.cursor.split_once('-').and_then(|(_, at)| at.parse().ok());
-        Self { sequence: event.sequence, at: at.unwrap_or(0) }
+        match event.cursor.parse() {
+            Ok(StartPosition::Cursor(cursor)) => cursor,
+            _ => Self { sequence: event.sequence, ..Self::default() },
+        }
+    }
+
+    /// Returns the cursor of `notice`, as the next event after this position.
+    pub(super) fn followed_by(self, notice: &Notice) -> Self {
+        let (kind, id, at) = (&notice.kind, notice.subject().0, notice.made / 1_000_000);
+        let hash = blake3::hash(format!("{} {kind} {id} {at}", self.tag).as_bytes());
+        let [a, b, c, d, ..] = *hash.as_bytes();
+        let tag = u32::from_be_bytes([a, b, c, d]).max(1);
+        Self { sequence: self.sequence + 1, at: self.at, tag }
     }
 
     /// Looks up the cursor of journal event `number`. Number 0 is the start of the feed.
@@ -39,7 +54,7 @@ impl Cursor {
         number: u64,
     ) -> Result<Option<Self>, StoreError> {
         let at = if number == 0 { Some(0) } else { journal.decided_at(number)? };
-        Ok(at.map(|at| Self { sequence: number * SEQUENCES_PER_EVENT, at }))
+        Ok(at.map(|at| Self { sequence: number * SEQUENCES_PER_EVENT, at, tag: 0 }))
     }
 
     /// Returns the number of the last journal event at or before this cursor.
@@ -65,7 +80,10 @@ impl Cursor {
 
 impl fmt::Display for Cursor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}-{}", self.sequence, self.at)
+        match self.tag {
+            0 => write!(f, "{}-{}", self.sequence, self.at),
+            tag => write!(f, "{}-{}-{tag}", self.sequence, self.at),
+        }
     }
 }
 
@@ -80,22 +98,42 @@ pub enum StartPosition {
 }
 
 impl StartPosition {
-    /// Validates this start position against the ledger's event log (journal) and converts it to a
-    /// cursor.
-    ///
-    /// If a restore from backup has invalidated the position, the inner `Err` holds the cursor to
-    /// resume from. That is found by timestamp, so up to one second of events may repeat, but none
-    /// is skipped.
+    /// Validates this start position against the journal and the database, and converts it to a
+    /// cursor. If a restore has invalidated it, the inner `Err` holds the cursor to resume from.
     pub(super) fn resolve(
+        self,
+        journal: &dyn JournalStore,
+        db: &dyn Database,
+        head: Cursor,
+    ) -> Result<Result<Cursor, Cursor>, StoreError> {
+        let cursor = match self.resolve_in_journal(journal, head)? {
+            Ok(it) if it != head && !it.sequence.is_multiple_of(SEQUENCES_PER_EVENT) => it,
+            resolved => return Ok(resolved),
+        };
+        let stored = feed::event(db, cursor.sequence)?.as_ref().map(Cursor::from_event);
+        if matches!(self, Self::Sequence(_)) {
+            return Ok(Ok(stored.unwrap_or(cursor)));
+        }
+        if stored.map_or(0, |it| it.tag) == cursor.tag {
+            return Ok(Ok(cursor));
+        }
+        // The database has lost the notice, or has given its number to another.
+        let sequence = cursor.journal_number() * SEQUENCES_PER_EVENT;
+        Ok(Err(Cursor { sequence, at: cursor.at, tag: 0 }))
+    }
+
+    /// Like [`Self::resolve`], but checks only the ledger's event log (journal). The cursor to resume
+    /// from is found by timestamp, so up to one second of events may repeat, but none is skipped.
+    pub(super) fn resolve_in_journal(
         self,
         journal: &dyn JournalStore,
         head: Cursor,
     ) -> Result<Result<Cursor, Cursor>, StoreError> {
-        let (sequence, at) = match self {
+        let (sequence, at, tag) = match self {
             StartPosition::Now => return Ok(Ok(head)),
             StartPosition::Cursor(cursor) if cursor == head => return Ok(Ok(head)),
-            StartPosition::Cursor(Cursor { sequence, at }) => (sequence, Some(at)),
-            StartPosition::Sequence(sequence) => (sequence, None),
+            StartPosition::Cursor(Cursor { sequence, at, tag }) => (sequence, Some(at), tag),
+            StartPosition::Sequence(sequence) => (sequence, None, 0),
         };
         let found = Cursor::find(journal, sequence / SEQUENCES_PER_EVENT)?;
         // The cursor follows the latest ledger event but is past the end of the feed. So a database
@@ -108,7 +146,7 @@ impl StartPosition {
             return Ok(Err(found.unwrap_or_default()));
         }
         if let Some(found) = found.filter(|found| at.is_none_or(|at| at == found.at)) {
-            return Ok(Ok(Cursor { sequence, ..found }));
+            return Ok(Ok(Cursor { sequence, at: found.at, tag }));
         }
         let before = journal.first_since(at.unwrap_or(0), head.journal_number())? - 1;
         Ok(Err(Cursor::find(journal, before)?.unwrap_or_default()))
@@ -122,9 +160,13 @@ impl FromStr for StartPosition {
         let number = |text: &str| text.parse().ok().filter(|it| i64::try_from(*it).is_ok());
         let after = match (pasted(text), pasted(text).split_once('-')) {
             ("now", _) => Some(Self::Now),
-            (_, Some((sequence, at))) => number(sequence)
-                .zip(number(at))
-                .map(|(sequence, at)| Self::Cursor(Cursor { sequence, at })),
+            (_, Some((sequence, rest))) => {
+                let (at, tag) = rest.split_once('-').unwrap_or((rest, "0"));
+                number(sequence)
+                    .zip(number(at))
+                    .zip(tag.parse::<u32>().ok())
+                    .map(|((sequence, at), tag)| Self::Cursor(Cursor { sequence, at, tag }))
+            }
             (sequence, None) => number(sequence).map(Self::Sequence),
         };
         after.ok_or_else(|| {

@@ -100,7 +100,7 @@ impl JournalSnapshot {
             _ => Vec::from_iter(refund_leg(event, 1).and_then(|it| self.build_event(&it, true))),
         };
         for (offset, further) in (1..).zip(&mut all) {
-            let cursor = Cursor { sequence: further.sequence + offset, at: event.at };
+            let cursor = Cursor { sequence: further.sequence + offset, at: event.at, tag: 0 };
             (further.sequence, further.cursor) = (cursor.sequence, cursor.to_string());
         }
         all

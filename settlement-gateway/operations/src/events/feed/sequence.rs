@@ -90,11 +90,15 @@ fn sequence_batch(
 ) -> Result<Option<Cursor>, StoreError> {
     let ((stored_head, text), last, mut step) =
         (feed::head(db)?, books.past.last(), Step::default());
-    let mut head = Cursor { sequence: stored_head.sequence, at: stored_head.at };
-    let end =
-        Cursor { sequence: last * SEQUENCES_PER_EVENT + SEQUENCES_PER_EVENT - 1, at: u64::MAX };
+    let mut head =
+        Cursor { sequence: stored_head.sequence, at: stored_head.at, tag: stored_head.tag };
+    let end = Cursor {
+        sequence: last * SEQUENCES_PER_EVENT + SEQUENCES_PER_EVENT - 1,
+        at: u64::MAX,
+        tag: 0,
+    };
     if context.verified_head != Some(head)
-        && let Err(found) = StartPosition::Cursor(head).resolve(journal, end)?
+        && let Err(found) = StartPosition::Cursor(head).resolve_in_journal(journal, end)?
     {
         (head, step.lost_from) = (found, Some(found.sequence + 1));
     }
@@ -114,7 +118,7 @@ fn sequence_batch(
         while head.sequence % SEQUENCES_PER_EVENT < SEQUENCES_PER_EVENT - 1
             && let Some(notice) = waiting.next_if(|it| it.after.min(last) <= head.journal_number())
         {
-            head.sequence += 1;
+            *head = head.followed_by(&notice);
             let mut event =
                 head.event(&notice.kind, notice.subject().0.to_owned(), notice.made / 1_000_000);
             event.accounts.clone_from(&notice.accounts);
@@ -143,11 +147,11 @@ fn sequence_batch(
         })?;
         journal.sound()?;
     }
-    let Cursor { sequence, at } = head;
-    if (sequence, at) == (stored_head.sequence, stored_head.at) {
+    let Cursor { sequence, at, tag } = head;
+    if (sequence, at, tag) == (stored_head.sequence, stored_head.at, stored_head.tag) {
         return Ok(Some(head));
     }
-    let moved = Head { sequence, at, by: context.writer_id };
+    let moved = Head { sequence, at, tag, by: context.writer_id };
     let has_moved = feed::advance(db, text, &moved, &step)?;
     backlog.notices.drain(..step.numbered.len());
     backlog.behind = has_moved.then_some(moved);
