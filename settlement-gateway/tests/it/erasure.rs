@@ -136,6 +136,9 @@ fn erasure_removes_planted_text_from_every_file() {
         }
     }
     audited(&bank.admin);
+    // The area of her spending policy, in the journal's encoding.
+    let area = [8_570_u16, 13_425, 14_200].map(u16::to_le_bytes).concat();
+    personal.insert(String::from_utf8(area).unwrap());
     let search = |files: &[(PathBuf, String)], is_log: bool| {
         let files = files.iter().filter(|it| it.0.to_string_lossy().ends_with("-wal") == is_log);
         let found = files.flat_map(|(path, text)| {

@@ -37,6 +37,8 @@ pub(crate) async fn record(
             }
         }
         _ => {
+            let spender = mandate.spender;
+            let entry = app.with_db(move |db| mandates::withhold_area(db, spender, entry)).await?;
             recovery_records::record(app, Fact::Mandate(entry)).await?;
             app.monitor.renewals.mandates.schedule([mandate.id]);
         }

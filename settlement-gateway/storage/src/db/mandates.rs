@@ -1,7 +1,7 @@
 //! Mandates: a supervisor's policy for a spender. In a delegation the spender pays from the
 //! supervisor's account; a minor pays from their own.
 //!
-//! All rows here are projected from the journal. Their only personal data is a policy's area.
+//! All rows here are projected from the journal, except for a policy's area, which is personal data.
 
 pub use hundi_gateway_types::dto::mandates::Kind;
 
@@ -12,7 +12,7 @@ use super::{Database, customer_details, erase, mandate_spending, payment_approva
 use crate::journal::StoreError;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_gateway_types::base::id::MandateId;
-use hundi_gateway_types::base::policy::{Policy, Refusal};
+use hundi_gateway_types::base::policy::{Area, Policy, Refusal};
 use hundi_gateway_types::dto::mandates::{Party, Suspension, Via};
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::EscrowId;
@@ -26,6 +26,8 @@ const BY_ACCOUNT: Collection<MandateId> = Collection::of("mandate party");
 const DELEGATED: Collection<([u8; 16], MandateId)> = Collection::of("delegated payment");
 /// Per mandate, the error code of the policy violation that blocks renewal of its offline limit.
 pub const OFFLINE_STOPS: Collection<String> = Collection::of("mandate offline stop");
+/// The area that each log entry has set, keyed by [`area_key`] and erased with the spender.
+const AREAS: Collection<Area> = Collection::of("mandate area");
 const CATEGORIES: Collection<u16> = Collection::of("merchant category");
 
 /// The time allowed for accepting an invitation, in seconds.
@@ -112,6 +114,29 @@ pub(super) fn erase_areas(db: &dyn Database, accounts: &[CustomerId]) -> Result<
         }
     }
     Ok(())
+}
+
+/// Stores the area that `entry` sets, if any, and returns the entry as the journal may have it.
+pub fn withhold_area(
+    db: &dyn Database,
+    spender: [u8; 16],
+    mut entry: Entry,
+) -> Result<Entry, StoreError> {
+    let key = area_key(&entry);
+    let area = match &mut entry.change {
+        Change::Invited(new) => new.policy.area.as_mut(),
+        Change::Policy(new) => new.area.as_mut(),
+        _ => None,
+    };
+    if let Some(area) = area {
+        let given = std::mem::replace(area, Area::WITHHELD);
+        db.change(&[AREAS.forgetting(&key), AREAS.adding(&key, Some(spender), &given)?])?;
+    }
+    Ok(entry)
+}
+
+fn area_key(entry: &Entry) -> Vec<u8> {
+    [&entry.mandate.0[..], &entry.at_micros.to_be_bytes()].concat()
 }
 
 pub fn accepted_ids(db: &dyn Database) -> Result<Vec<MandateId>, StoreError> {
@@ -238,18 +263,19 @@ pub fn replay(mandate: &mut Mandate, entry: &Entry) {
 
 /// Builds the statements that log and apply a change. Applying it again has no effect.
 pub fn apply_stmts(db: &dyn Database, entry: &Entry) -> Result<Vec<SqlStatement>, StoreError> {
-    let (id, mut entry) = (entry.mandate, entry.clone());
+    let (id, key, mut entry) = (entry.mandate, area_key(entry), entry.clone());
     let policy = match &mut entry.change {
         Change::Invited(new) => Some((new.spender, &mut new.policy)),
         Change::Policy(new) => find(db, &id)?.map(|it| (it.spender, &mut **new)),
         _ => None,
     };
-    // A replay of the journal must not restore the geographic area in an erased customer's spending
-    // policy.
-    if let Some((spender, policy)) = policy
-        && erase::is_erased(db, &CustomerId(spender))?
-    {
-        policy.area = None;
+    if let Some((spender, policy)) = policy {
+        // The journals of 0.2.0 hold areas, which a replay must not bring back after an erasure.
+        if erase::is_erased(db, &CustomerId(spender))? {
+            policy.area = None;
+        } else if policy.area == Some(Area::WITHHELD) {
+            policy.area = AREAS.get(db, &key)?.or(policy.area);
+        }
     }
     if let Change::Invited(new) = &entry.change {
         let index =
@@ -304,4 +330,42 @@ pub fn apply_stmts(db: &dyn Database, entry: &Entry) -> Result<Vec<SqlStatement>
             .extend([MANDATES.forgetting(&id.0), MANDATES.adding(&id.0, Some(id.0), &mandate)?]);
     }
     Ok(statements)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::db::sqlite::Sqlite;
+
+    #[test]
+    fn area_stays_out_of_the_journal_and_is_withheld_if_the_database_is_lost() {
+        let dir = tempfile::tempdir().unwrap();
+        let [kept, lost] = ["kept", "lost"].map(|it| Sqlite::open(&dir.path().join(it)).unwrap());
+        let (id, area) =
+            (MandateId([1; 16]), Area { latitude: 1297, longitude: 7759, radius_km: 5 });
+        let invited = |area| {
+            let mandate = Mandate {
+                id,
+                kind: Kind::Minor,
+                supervisor: [2; 16],
+                spender: [3; 16],
+                currency: "INR".to_owned(),
+                policy: Policy { area: Some(area), ..Policy::default() },
+                is_mandatory: false,
+                created_at: 0,
+                accepted_at_micros: None,
+                suspension: None,
+                is_declined: false,
+                is_revoked: false,
+            };
+            Entry { mandate: id, at_micros: 1, change: Change::Invited(Box::new(mandate)) }
+        };
+        let entry = withhold_area(&kept, [3; 16], invited(area)).unwrap();
+        assert_eq!(entry, invited(Area::WITHHELD));
+        for (db, expected) in [(&kept, area), (&lost, Area::WITHHELD)] {
+            let db: &dyn Database = db;
+            db.change(&apply_stmts(db, &entry).unwrap()).unwrap();
+            assert_eq!(find(db, &id).unwrap().unwrap().policy.area, Some(expected));
+        }
+    }
 }

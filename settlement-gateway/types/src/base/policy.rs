@@ -38,8 +38,7 @@ pub struct Window {
     pub to: u16,
 }
 
-/// A circle on the map. Its centre is in hundredths of a degree (about 1 km), which is too coarse
-/// to put a home address in the journal.
+/// A circle on the map. Its centre is in hundredths of a degree (about 1 km).
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
 )]
@@ -211,6 +210,10 @@ impl Window {
 }
 
 impl Area {
+    /// Stands for an area in the journal, which cannot be erased. It contains no place, so a policy
+    /// whose area is lost with the customer database allows no more than before.
+    pub const WITHHELD: Self = Self { latitude: 0, longitude: 0, radius_km: 0 };
+
     #[allow(clippy::float_arithmetic, reason = "coordinates, not money")]
     pub(crate) fn centre(self) -> Place {
         let [latitude, longitude] = [self.latitude, self.longitude].map(|it| f64::from(it) / 100.0);
@@ -218,6 +221,6 @@ impl Area {
     }
 
     fn contains(self, place: &Place) -> bool {
-        self.centre().kilometres(place) <= f64::from(self.radius_km)
+        self != Self::WITHHELD && self.centre().kilometres(place) <= f64::from(self.radius_km)
     }
 }
