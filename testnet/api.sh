@@ -41,7 +41,7 @@ author=$(device id | sed -n 's/^author *//p')
 account=$(bank account open asha --currency INR)
 bank account fund "$account" 5000 >/dev/null
 bank limit "$author" 1000 --account "$account" --sealing "$(device id | sed -n 's/^sealing key *//p')" >/dev/null
-bank records records >/dev/null
+bank records --all records >/dev/null
 device import records >/dev/null
 cat >schemathesis.toml <<END
 [[operations]]

@@ -1,4 +1,4 @@
-// Files that go in and out: what a phone has exported, everybody's accounts for bad days, and the bank's records for phones.
+// Files that go in and out: what a phone has exported, everybody's accounts for bad days, and the bank's records for a rebuild.
 
 import { html } from "/page/vendor/preact.js";
 import { at } from "/desk/address.js";
@@ -16,7 +16,7 @@ export function Files({ me }) {
   const forAdmins = () => html`<section class="card"><h2>${say("field-accounts-file")}</h2><p class="soft">${say("about-accounts-export")}</p>
       <p class="buttons"><${Offer} kind="accounts-export" /></p></section>
     <section class="card"><h2>${say("records")}</h2><p class="soft">${say("about-records")}</p>
-      <p class="buttons"><${SaveFile} path=${at(["records"])} name="bank-${today()}.hundi" text=${say("save-records")} /></p></section>`;
+      <p class="buttons"><${SaveFile} path=${at(["records"])} name="bank-${today()}.hundi" text=${say("save-all-records")} /></p></section>`;
   if (me.role === "auditor") return html`<p class="soft">${say("only-reads")}</p>`;
   return html`<${TakeFile} kind="entries-take" me=${me}>${(found) => html`<${Found} ...${found} />`}</${TakeFile}>
     ${me.role === "admin" && html`<div class="pair">${forAdmins()}</div>`}`;

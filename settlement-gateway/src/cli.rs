@@ -328,10 +328,7 @@ enum Command {
     ///
     /// The file holds offline spending allowances, settlement confirmations, device freezes and
     /// proofs of double spending. Devices load it with `hundi import`.
-    Records {
-        /// Output file.
-        file: PathBuf,
-    },
+    Records(books::RecordsArgs),
     /// Submit a file of offline payments for settlement.
     Submit {
         /// File written by `hundi export`.
@@ -489,7 +486,7 @@ fn with_client(home: &Home, client: &Client, command: Command) -> Result<Report,
         Command::Agents => agents::list(client),
         Command::Debts(command) => debts::execute(client, command),
         Command::Clearing(command) => clearings::execute(client, command),
-        Command::Records { file } => books::records(client, &file),
+        Command::Records(args) => books::records(client, &args),
         Command::Submit { file } => books::submit(client, &file),
         Command::Upgrade => upgrade::execute(client),
         Command::Status => books::status(client),

@@ -31,7 +31,7 @@ def exchange(bearer: str) -> None:
         payload = pack_till(world)
         asha = world.customer("Asha", l2cap="ok" if bearer == "L2CAP" else "none")
         asha.set_online(False)
-        world.bank.command("records", payload / "records")
+        world.bank.command("records", "--all", payload / "records")
         (payload / "request").write_text(asha.request(500))
         guest = world.spawn(
             "guest", "bash", GUEST, "run", payload, GUEST_TIMEOUT_S, HUNDI_GUEST_SERIAL=str(world.controller_port)

@@ -5,6 +5,7 @@ import { at, to } from "/desk/address.js";
 import { Agents } from "/desk/agents.js";
 import { useData } from "/desk/data.js";
 import { Facts, Moment, Title, given, short } from "/desk/parts.js";
+import { SaveFile } from "/desk/save-file.js";
 import { Parts, Table } from "/desk/table.js";
 import { clock, dateOf, longDay, now, shortDay } from "/desk/when.js";
 import { money, number, say, sayMany } from "/desk/words.js";
@@ -86,8 +87,8 @@ export function Villages({ place }) {
   return html`<${Title} text=${say("screen-villages")} /><p class="soft">${say("about-villages")}</p>${given(asked, draw)}<${Agents} place=${place} />`;
 }
 
-/** @param {{ place: Place }} props */
-export function Village({ place }) {
+/** @param {{ place: Place, me: { role: string } }} props */
+export function Village({ place, me }) {
   const asked = useData(at(["villages", place.path[1]]), REFRESH_MS);
   /** @type {import("/desk/rails/state.js").Column<Phone>[]} */
   const columns = [
@@ -108,6 +109,8 @@ export function Village({ place }) {
       [say("village-boxes"), village.boxes.join(", ")], [say("village-accounts"), number(village.accounts)], [say("village-phones"), number(village.phones)],
       ...COUNTS.map((count) => [say(`village-${count}`), flagged(village[count])]),
     ]} /></div>
+    ${me.role === "admin" && html`<p class="buttons"><${SaveFile} path=${at(["records"], { village: village.name })}
+      name="village-${dateOf(now())}.hundi" text=${say("save-records")} /></p>`}
     <section><h2>${say("village-phones")}</h2>
       <${Table} label=${say("village-phones")} rows=${phones} columns=${columns} href=${(/** @type {Phone} */ it) => to(["devices", it.author])}
         empty=${say("village-no-phones")} isPart=${more > 0} />

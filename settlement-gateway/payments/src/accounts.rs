@@ -9,6 +9,7 @@ pub mod debts;
 pub mod device_owners;
 pub mod manage;
 pub mod receipts;
+mod recipients;
 pub mod recovered;
 pub mod reserves;
 pub mod tills;

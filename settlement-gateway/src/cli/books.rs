@@ -1,10 +1,12 @@
 //! Journal and status commands: `migrate`, `audit`, `books`, `records`, `submit`, `status` and
 //! `resume`.
 
+use super::account_arg;
 use super::holds::FROZEN_ADVICE;
 use super::moment::TimeSpan;
 use super::run::SettingsArgs;
 use anyhow::{Context, anyhow};
+use clap::{ArgGroup, Args};
 use hundi_api::Done;
 use hundi_gateway_external::dto::interbank::ConsolidatedBooks;
 use hundi_gateway_operations::dto::restores::RestoreTasks;
@@ -32,7 +34,7 @@ use hundi_node::money::{parse_currency, show};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -236,15 +238,33 @@ pub(super) fn show_signed(minor: i64, currency: Currency) -> String {
 /// The most files of an export, at 64 MiB each.
 const VOLUMES_MAX: u16 = 4_096;
 
-pub(super) fn records(client: &Client, file: &Path) -> Result<Report, Failure> {
+#[derive(Debug, Args)]
+#[command(group(ArgGroup::new("whose").required(true).multiple(true)))]
+pub(crate) struct RecordsArgs {
+    /// Output file.
+    file: PathBuf,
+    /// Export what the devices of this village or box may have.
+    #[arg(long, group = "whose", value_name = "NAME")]
+    village: Option<String>,
+    /// Export what this account's devices may have. Repeat it for several.
+    #[arg(long, group = "whose", value_parser = account_arg::parse)]
+    account: Vec<String>,
+    /// Export every customer's records, for a rebuild or an archive node.
+    #[arg(long, group = "whose", conflicts_with_all = ["village", "account"])]
+    all: bool,
+}
+
+pub(super) fn records(client: &Client, args: &RecordsArgs) -> Result<Report, Failure> {
+    let (file, accounts) = (args.file.as_path(), args.account.join(","));
     let (mut count, mut bytes, mut volumes, mut volume) = (0, 0, 1, 1);
     while volume <= volumes {
-        let query = if volumes == 1 {
-            String::new()
-        } else {
-            format!("?volume={volume}&volumes={volumes}")
-        };
-        let read = match client.patient().read(&format!("/v1/records{query}")) {
+        let query = form_urlencoded::Serializer::new(String::new())
+            .append_pair("volume", &volume.to_string())
+            .append_pair("volumes", &volumes.to_string())
+            .extend_pairs(args.village.iter().map(|it| ("village", it)))
+            .extend_pairs((!accounts.is_empty()).then_some(("accounts", &accounts)))
+            .finish();
+        let read = match client.patient().read(&format!("/v1/records?{query}")) {
             // The records do not fit in that many files.
             Err(ClientError::Refused { status: 409, .. }) if volumes < VOLUMES_MAX => {
                 (count, bytes, volumes, volume) = (0, 0, 2 * volumes, 1);
@@ -265,10 +285,12 @@ pub(super) fn records(client: &Client, file: &Path) -> Result<Report, Failure> {
     }
     let more =
         if volumes == 1 { String::new() } else { format!(" to {}.{volumes}", file.display()) };
-    let shown = format!(
-        "{count} records in {}{more}: load them on any device with `hundi import`\n",
-        file.display()
-    );
+    let advice = if args.all {
+        "keep them for a rebuild, and load them on no customer's device"
+    } else {
+        "load them on these customers' devices with `hundi import`"
+    };
+    let shown = format!("{count} records in {}{more}: {advice}\n", file.display());
     Ok(Report::new(
         shown,
         json!({ "file": file, "items": count, "bytes": bytes, "volumes": volumes }),

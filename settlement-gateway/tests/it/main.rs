@@ -73,6 +73,7 @@ mod programs;
 mod push;
 mod rebuild;
 mod recalls;
+mod records_file;
 mod register;
 mod released;
 mod restored_holds;

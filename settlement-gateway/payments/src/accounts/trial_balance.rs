@@ -2,6 +2,7 @@
 //! offline spending allowances and freezes.
 
 use super::balance_history::{AsOfQuery, books_at};
+use super::recipients::Recipients;
 use super::tills::differences;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::command::{Call, Command, file, find};
@@ -31,7 +32,7 @@ use utoipa::IntoParams;
 pub fn commands() -> Vec<Command> {
     vec![
         find("/v1/books", "Get the trial balance", books).scopes(&[Read]),
-        file("/v1/records", "Export the bank's records for devices", records)
+        file("/v1/records", "Export the bank's signed records", records)
             .scopes(&[Read])
             .requires_role(Admin),
     ]
@@ -142,22 +143,28 @@ pub fn saturating_i64(balance: i128) -> i64 {
     i64::try_from(balance).unwrap_or(if balance < 0 { i64::MIN } else { i64::MAX })
 }
 
-/// One of several files that hold the records together. Each can be imported alone.
+/// Whose records to export, and which of several files that hold them. Each can be imported alone.
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
-struct Volume {
+struct RecordsQuery {
+    /// Export only what the devices of this village or box may have. Without this and `accounts`, the
+    /// file holds every customer's records, and must not go onto a customer's device.
+    village: Option<String>,
+    /// Likewise for the devices of these accounts, separated by commas.
+    accounts: Option<String>,
     /// The file's number, from 1.
     volume: Option<u16>,
     /// The number of files. Raise it if the response is 409.
     volumes: Option<u16>,
 }
 
-async fn records(Call { app, .. }: Call, query: Volume) -> Result<Vec<u8>, Problem> {
+async fn records(Call { app, .. }: Call, query: RecordsQuery) -> Result<Vec<u8>, Problem> {
     let (network, volume, volumes) =
         (app.network, query.volume.unwrap_or(1), query.volumes.unwrap_or(1));
     if !(1..=volumes).contains(&volume) {
         return Err(Problem::input("`volume` must be between 1 and `volumes`"));
     }
+    let recipients = Recipients::find(&app, query.village, query.accounts).await?;
     let is_inside =
         move |it: AuthorId| u16::from_le_bytes([it.key.0[0], it.key.0[1]]) % volumes == volume - 1;
     let records = app.with_journal(move |journal| {
@@ -166,6 +173,7 @@ async fn records(Call { app, .. }: Call, query: Volume) -> Result<Vec<u8>, Probl
             if bytes <= FILE_BYTES_MAX
                 && let Ok(key) = Item::decode(&network, &record).map(|it| Key::of(&it))
                 && key.author().is_none_or(is_inside)
+                && recipients.as_ref().is_none_or(|it| it.may_have(&key))
             {
                 bytes += record.len();
                 // By type tag first, which is an order in which a device can apply them.

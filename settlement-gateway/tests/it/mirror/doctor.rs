@@ -61,7 +61,7 @@ fn guarantee_whose_funding_a_rebuild_has_lost_is_found() {
     });
     api.ok("/v1/grants", &grant);
     assert_eq!(problems(&bank, "pool"), "");
-    json(&bank.dir, &["records", &records]);
+    json(&bank.dir, &["records", "--all", &records]);
     drop(process);
     bank.lose_directory();
     bank.shell("rm disk/*");
