@@ -195,7 +195,7 @@ fn command_line_initialises_runs_and_audits_bank() {
     assert_eq!(text(&submitted.stdout), "rejected  -  malformed\n1 rejected\n");
 
     let file = parent.path().join("records");
-    let written = json(&dir, &["records", file.to_str().unwrap()]);
+    let written = json(&dir, &["records", "--all", file.to_str().unwrap()]);
     // The six items are two certificates, three grants and one bulletin (the bank's signed time).
     assert_eq!(written["items"], 6);
     assert_eq!(json(&dir, &["freeze", &author, "--reason", "lost"])["reason"], "lost");

@@ -126,7 +126,7 @@ fn file_based_keys_require_demo_profile() {
 /// one in reverse.
 fn devices(dir: &Path) -> Vec<Replica> {
     let file = dir.join("records");
-    json(dir, &["records", file.to_str().unwrap()]);
+    json(dir, &["records", "--all", file.to_str().unwrap()]);
     let items = container::read_file(&file).unwrap().items;
     let network = hundi_node::home::read_genesis(&dir.join("genesis")).unwrap();
     let take = |items: Vec<&Vec<u8>>| {

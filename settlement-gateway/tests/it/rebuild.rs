@@ -34,7 +34,7 @@ fn books(api: &Api) -> Value {
 /// Exports the records that the bank has published.
 fn export_records(dir: &Path) -> Vec<Vec<u8>> {
     let path = dir.join("records");
-    json(dir, &["records", path.to_str().unwrap()]);
+    json(dir, &["records", "--all", path.to_str().unwrap()]);
     container::read_file(&path).unwrap().items
 }
 

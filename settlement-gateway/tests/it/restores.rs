@@ -325,8 +325,8 @@ fn documented_recovery_procedures_work_after_failed_attempts() {
                 .unwrap();
             let plain = fs::File::open(bank.path("plain")).unwrap();
             encrypted::encrypt(plain, &[recipient], &bank.path("backup.age")).unwrap();
-            write(&["records"], "village.hundi");
-            write(&["records"], "port.hundi");
+            write(&["records", "--all"], "village.hundi");
+            write(&["records", "--all"], "port.hundi");
             write(&["account", "export"], "accounts.json");
             bank.pay_in(30);
             assert_eq!(process.terminate().unwrap(), Some(0));
