@@ -41,7 +41,7 @@ impl Reach {
 impl Customer {
     /// Narrows the customer to what the API key may reach. Its secret expires at `ends`.
     pub(crate) fn narrow_to(&mut self, stored: StoredApiKey, ends: u64) {
-        self.reach.hides_personal = stored.hides_personal;
+        self.reach.hides_personal = true;
         let (key, limits) = stored.into_parts();
         self.api_key = Some((key, ends));
         self.reach.refund_orders_only = limits.refund_orders_only;

@@ -70,10 +70,6 @@ pub struct StoredApiKey {
     /// `LIMITED`, so a release that ignores or drops this field grants the key nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limited: Option<LimitedRights>,
-    /// Whether the key cannot read its owner's phone number and minors. False for the keys of
-    /// earlier releases, which keep that right.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub hides_personal: bool,
 }
 
 /// The prefix of a limited key's hashes. An earlier release finds that they match no secret.
@@ -92,7 +88,7 @@ impl StoredApiKey {
         let limited = (limits != KeyLimits::default())
             .then(|| LimitedRights { rights: std::mem::take(&mut key.rights), limits });
         let (hash, old_hash) = (String::new(), String::new());
-        let new = Self { key, who, hash, old_hash, limited, hides_personal: true };
+        let new = Self { key, who, hash, old_hash, limited };
         Self { hash: new.hash_of(token), ..new }
     }
 
