@@ -199,12 +199,19 @@ impl Work<'_> {
         self.out
     }
 
-    /// Does the work that the rules have queued so far.
+    /// Does the work that the rules have queued so far. A released reserve can pay a pending entry,
+    /// whose outcome can end further grants.
     pub(crate) fn run_queued(&mut self) {
-        self.skip_gaps();
-        self.close_reached();
-        self.close_superseded();
-        self.retry_pending();
+        loop {
+            self.skip_gaps();
+            self.close_reached();
+            self.close_superseded();
+            let events = self.bank.events();
+            self.retry_pending();
+            if self.bank.events() == events {
+                break;
+            }
+        }
         self.bank.state.evict_finished();
     }
 }

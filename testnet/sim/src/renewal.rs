@@ -10,7 +10,7 @@ use hundi_journal::input::Input;
 use hundi_journal::renewal::{OfflineAllowance, Renewal, RenewalSettings};
 use hundi_ledger::id::{AuthorId, PublicKey, Serial};
 use hundi_ledger::money::Amount;
-use hundi_ledger::record::entry::{Class, Kind};
+use hundi_ledger::record::entry::Class;
 
 /// Limit renewals pause while the bank's clock lags by more than this, because unexpired grants
 /// would appear to be dated in the future. Only a simulated bank's clock lags, after a restore from
@@ -96,10 +96,9 @@ impl World {
         let Some(author) = held.authors().get(&key) else { return };
         // A journal restored from a backup may lack the grant that the author's latest log entry
         // uses.
-        let reached = author.tips.get(&Class::Money).map(|it| (it.serial, it.kind == Kind::CLOSE));
+        let reached = author.tips.get(&Class::Money).map(|tip| tip.serial);
         let live = author.grants.values().filter(|it| {
-            // The log has left or closed the grant, although its reserve may still be held.
-            let passed = reached > Some((it.grant.serial, false));
+            let passed = reached > Some(it.grant.serial);
             let over = it.ended || it.closed || passed || it.grant.expiry < now;
             it.grant.serial != Serial::ENROLMENT && !over
         });

@@ -144,6 +144,24 @@ fn refund_from_balance_waits_for_sufficient_funds() {
 }
 
 #[test]
+fn deposit_for_a_waiting_refund_releases_the_grants_that_ended_behind_it() {
+    let Shop { mut world, payer, mut log, shop, mut shop_log } = shop();
+    world.fund(customer(2), 50);
+    let next = world.grant(&shop, 50, 0);
+    let original = log.pay(&payer, &shop, 30);
+    world.submit_one(&original.item);
+    world.operate(OperationKind::Withdraw(customer(2)), 30).unwrap();
+    let refund = shop_log.refund(&shop, &payer, original.id, 20, false);
+    shop_log.serial = next;
+    world.submit(&[&refund.item, &shop_log.close(&shop).item]);
+    assert_eq!(world.held(2), 0);
+    world.fund(customer(2), 20);
+    assert_eq!([1, 2].map(|serial| world.balance_reserve(&shop, serial)), [0, 0]);
+    assert_eq!((world.held(1), world.held(2)), (20, 150));
+    world.check();
+}
+
+#[test]
 fn merchant_without_spending_grant_can_refund_from_balance() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);

@@ -1,22 +1,43 @@
-//! Periodic check that every node's storage stays within its bounds (I8).
+//! Periodic checks: every node's storage stays within its bounds (I8), and no bank keeps the
+//! reserve of a grant that has ended.
 
 use super::super::Invariant;
 use super::super::event::Event;
 use super::super::world::World;
 use hundi_engine::limits::UNDECIDED_PER_PAYER_MAX;
-use hundi_ledger::id::AuthorId;
+use hundi_journal::bank::Bank;
+use hundi_ledger::id::{AuthorId, Serial};
 use hundi_ledger::limits::{BRANCHES_MAX, CACHED_ENTRIES_MAX, CARRY_WINDOW};
+use hundi_ledger::record::entry::{Class, Kind};
 use std::collections::BTreeMap;
 
 /// Interval between storage checks.
 pub(in super::super) const INSPECT_MS: u64 = 600_000;
 
+/// Finds a grant that an honest log has closed or left, with every entry decided, and whose unspent
+/// part the bank has not released.
+fn unreleased_grant(bank: &Bank) -> Option<String> {
+    let mut honest = bank.authors().iter().filter(|(_, it)| it.proof.is_none());
+    honest.find_map(|(key, author)| {
+        let tip = author.tips.get(&Class::Money)?;
+        let open = author.grants.values().filter(|it| !it.closed && !it.claims_ended);
+        let unspent = open.filter(|it| !it.grant.is_bearer() && it.frontier_total < it.grant.limit);
+        let mut serials = unspent.map(|it| it.grant.serial);
+        let reached = (tip.serial, tip.kind == Kind::CLOSE);
+        let Serial(serial) = serials.find(|it| reached > (*it, false))?;
+        Some(format!("grant {serial} of {key} has ended, and its reserve is not released"))
+    })
+}
+
 impl World {
-    /// Checks every node's storage use, and schedules the next check if faults are still being
-    /// injected.
+    /// Runs the checks, and schedules the next ones if faults are still being injected.
     pub(in super::super) fn inspect(&mut self) {
         for node in 0..self.nodes.len() as u32 {
             self.check_storage_bound(node);
+        }
+        let mut banks = self.hosts.iter().filter(|it| !it.is_stopped());
+        if let Some(what) = banks.find_map(|it| unreleased_grant(it.bank.as_ref()?)) {
+            self.report_violation(Invariant::Allowance, what);
         }
         if self.is_stormy() {
             self.schedule.after(INSPECT_MS, Event::Inspect);
