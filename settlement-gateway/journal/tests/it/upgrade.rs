@@ -86,7 +86,7 @@ fn signing_due_checkpoints_converts_old_books() {
     let old = OldBooks::read("format-8-open-case");
     let (last, unsigned) = old.events.split_last().unwrap();
     assert!(matches!(last.change, Change::CheckpointSigned { .. }));
-    let mut bank = replay(&unsigned);
+    let mut bank = replay(unsigned);
     let outputs = bank.sign_checkpoints(old.now, [1; 32], &keys(BANK));
     assert_eq!((changes(&outputs)[0], bank.checkpoint_due()), (&RAISED, None));
 }
