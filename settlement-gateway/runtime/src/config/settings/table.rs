@@ -14,6 +14,7 @@ use hundi_rails::proxy;
 use hundi_service::origin::origin;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
+use std::str::FromStr;
 use std::time::Duration;
 
 /// Definition of one setting.
@@ -43,19 +44,12 @@ pub const KEYS: &[Key] = &[
     Key {
         name: "pin_file",
         allowed: "none, or the path of a file that only its owner can access",
-        set: |it, text| {
-            let path = (!text.is_empty()).then(|| PathBuf::from(text))?;
-            it.access.pin_file = (text != "none").then_some(path);
-            Some(())
-        },
+        set: |it, text| set_path(&mut it.access.pin_file, text, "none"),
     },
     Key {
         name: STORE,
         allowed: "directory, or postgres://USER@HOST/DATABASE, with sslmode=disable or with TLS",
-        set: |it, text| {
-            it.database = if text == "directory" { None } else { Some(Address::parse(text)?) };
-            Some(())
-        },
+        set: |it, text| set_optional(&mut it.database, text, "directory", Address::parse),
     },
     Key {
         name: "mirror",
@@ -70,11 +64,7 @@ pub const KEYS: &[Key] = &[
     Key {
         name: "operations_file",
         allowed: "none, or the path of a file on another disk",
-        set: |it, text| {
-            let path = (!text.is_empty()).then(|| PathBuf::from(text))?;
-            it.operations_file = (text != "none").then_some(path);
-            Some(())
-        },
+        set: |it, text| set_path(&mut it.operations_file, text, "none"),
     },
     Key {
         name: "backup_dir",
@@ -106,10 +96,7 @@ pub const KEYS: &[Key] = &[
     Key {
         name: OFFSITE,
         allowed: "none, s3://BUCKET/PREFIX, https://HOST/BUCKET/PREFIX, or the absolute path of a mounted folder",
-        set: |it, text| {
-            it.backups.offsite = if text == "none" { None } else { Some(text.parse().ok()?) };
-            Some(())
-        },
+        set: |it, text| set_parsed(&mut it.backups.offsite, text, "none"),
     },
     Key {
         name: "offsite_every_s",
@@ -148,44 +135,27 @@ pub const KEYS: &[Key] = &[
     Key {
         name: "monitoring",
         allowed: "off, or IP:PORT",
-        set: |it, text| {
-            it.monitoring = if text == "off" { None } else { Some(text.parse().ok()?) };
-            Some(())
-        },
+        set: |it, text| set_parsed(&mut it.monitoring, text, "off"),
     },
     Key {
         name: "public",
         allowed: "off, or IP:PORT",
-        set: |it, text| {
-            it.public = if text == "off" { None } else { Some(text.parse().ok()?) };
-            Some(())
-        },
+        set: |it, text| set_parsed(&mut it.public, text, "off"),
     },
     Key {
         name: "public_url",
         allowed: "none, or a URL without a path, as in https://pay.example.org",
-        set: |it, text| {
-            it.public_url = if text == "none" { None } else { Some(origin(text)?) };
-            Some(())
-        },
+        set: |it, text| set_optional(&mut it.public_url, text, "none", origin),
     },
     Key {
         name: "public_page",
         allowed: "beside, for the folder `page` next to the executable or in its package; or the path of another folder",
-        set: |it, text| {
-            let path = (!text.is_empty()).then(|| PathBuf::from(text))?;
-            it.public_page = (text != "beside").then_some(path);
-            Some(())
-        },
+        set: |it, text| set_path(&mut it.public_page, text, "beside"),
     },
     Key {
         name: "android_app",
         allowed: "none, or the path of a folder with hundi.apk and assetlinks.json",
-        set: |it, text| {
-            let path = (!text.is_empty()).then(|| PathBuf::from(text))?;
-            it.android_app = (text != "none").then_some(path);
-            Some(())
-        },
+        set: |it, text| set_path(&mut it.android_app, text, "none"),
     },
     Key {
         name: "integrity_warn",
@@ -231,10 +201,7 @@ pub const KEYS: &[Key] = &[
     Key {
         name: "backoffice_url",
         allowed: "none, or a URL without a path, as in https://backoffice.example.org",
-        set: |it, text| {
-            it.back_office.url = if text == "none" { None } else { Some(origin(text)?) };
-            Some(())
-        },
+        set: |it, text| set_optional(&mut it.back_office.url, text, "none", origin),
     },
     Key {
         name: "time_zone",
@@ -262,20 +229,12 @@ pub const KEYS: &[Key] = &[
     Key {
         name: "second_person_above",
         allowed: "default, or a whole number of major units, as in 10000",
-        set: |it, text| {
-            it.limits.second_person_above =
-                if text == "default" { None } else { Some(text.parse().ok()?) };
-            Some(())
-        },
+        set: |it, text| set_parsed(&mut it.limits.second_person_above, text, "default"),
     },
     Key {
         name: "teller_alone_up_to",
         allowed: "same, or a whole number of major units, as in 5000",
-        set: |it, text| {
-            it.limits.teller_alone_up_to =
-                if text == "same" { None } else { Some(text.parse().ok()?) };
-            Some(())
-        },
+        set: |it, text| set_parsed(&mut it.limits.teller_alone_up_to, text, "same"),
     },
     Key {
         name: "staff_day_max",
@@ -290,10 +249,7 @@ pub const KEYS: &[Key] = &[
     Key {
         name: "limit_tiers",
         allowed: "default, or two or more SCORE:LIMIT pairs, with ascending scores up to 1 and descending limits",
-        set: |it, text| {
-            it.limits.tiers = if text == "default" { None } else { Some(text.parse().ok()?) };
-            Some(())
-        },
+        set: |it, text| set_parsed(&mut it.limits.tiers, text, "default"),
     },
     Key {
         name: "posting_columns",
@@ -384,9 +340,7 @@ pub const KEYS: &[Key] = &[
     Key {
         name: "webhook_ca_file",
         allowed: "none, or the path of a PEM file",
-        set: |it, text| {
-            (!text.is_empty()).then(|| it.webhooks.ca_file = (text != "none").then(|| text.into()))
-        },
+        set: |it, text| set_path(&mut it.webhooks.ca_file, text, "none"),
     },
     Key {
         name: OUTBOUND_PROXY,
@@ -409,9 +363,7 @@ pub const KEYS: &[Key] = &[
     Key {
         name: "rails_file",
         allowed: "none, or the path of a TOML file",
-        set: |it, text| {
-            (!text.is_empty()).then(|| it.rails_file = (text != "none").then(|| text.into()))
-        },
+        set: |it, text| set_path(&mut it.rails_file, text, "none"),
     },
     Key {
         name: "mdns",
@@ -421,10 +373,7 @@ pub const KEYS: &[Key] = &[
     Key {
         name: "reach",
         allowed: "all, none, or IP:PORT, one or more",
-        set: |it, text| {
-            it.reach = if text == "all" { None } else { Some(parse_reach(text).ok()?) };
-            Some(())
-        },
+        set: |it, text| set_optional(&mut it.reach, text, "all", |list| parse_reach(list).ok()),
     },
     Key {
         name: "peers",
@@ -507,18 +456,12 @@ pub const KEYS: &[Key] = &[
     Key {
         name: "log_levels",
         allowed: "default, or levels as in warn,hundi_gateway=info",
-        set: |it, text| {
-            it.log_levels = if text == "default" { None } else { Some(text.parse().ok()?) };
-            Some(())
-        },
+        set: |it, text| set_parsed(&mut it.log_levels, text, "default"),
     },
     Key {
         name: "traces",
         allowed: "off, or a collector as in http://127.0.0.1:4318",
-        set: |it, text| {
-            it.traces = if text == "off" { None } else { Some(text.parse().ok()?) };
-            Some(())
-        },
+        set: |it, text| set_parsed(&mut it.traces, text, "off"),
     },
     Key {
         name: "traces_percent",
@@ -529,6 +472,25 @@ pub const KEYS: &[Key] = &[
         },
     },
 ];
+
+/// Sets an optional value, which the word `unset` clears.
+fn set_optional<T>(
+    value: &mut Option<T>,
+    text: &str,
+    unset: &str,
+    parse: fn(&str) -> Option<T>,
+) -> Option<()> {
+    *value = if text == unset { None } else { Some(parse(text)?) };
+    Some(())
+}
+
+fn set_parsed<T: FromStr>(value: &mut Option<T>, text: &str, unset: &str) -> Option<()> {
+    set_optional(value, text, unset, |it| it.parse().ok())
+}
+
+fn set_path(value: &mut Option<PathBuf>, text: &str, unset: &str) -> Option<()> {
+    set_optional(value, text, unset, |it| (!it.is_empty()).then(|| PathBuf::from(it)))
+}
 
 fn parse_list<T>(text: &str, one: fn(&str) -> Option<T>) -> Option<Vec<T>> {
     if text == "none" {
