@@ -3,19 +3,16 @@
 
 use super::Database;
 use super::rows::{Columns, Value, select_all, select_one};
-use super::sql::{RowTable, Table};
+use super::sql::RowTable;
 use crate::journal::StoreError;
 use hundi_gateway_types::dto::change_requests::State;
 
 pub(crate) const TABLE: RowTable = RowTable {
-    table: Table {
-        name: "deed",
-        probe: "SELECT id FROM deed LIMIT 0",
-        create: "CREATE TABLE IF NOT EXISTS deed (id BYTEA PRIMARY KEY, asked BIGINT NOT NULL, who TEXT NOT NULL, \
-               path TEXT NOT NULL, body TEXT NOT NULL, reason TEXT NOT NULL, state TEXT NOT NULL, \
-               answer TEXT NOT NULL, colleague TEXT NOT NULL, colleague_reason TEXT NOT NULL, decided BIGINT NOT NULL, \
-               account TEXT NOT NULL)",
-    },
+    name: "deed",
+    create: "CREATE TABLE IF NOT EXISTS deed (id BYTEA PRIMARY KEY, asked BIGINT NOT NULL, who TEXT NOT NULL, \
+           path TEXT NOT NULL, body TEXT NOT NULL, reason TEXT NOT NULL, state TEXT NOT NULL, \
+           answer TEXT NOT NULL, colleague TEXT NOT NULL, colleague_reason TEXT NOT NULL, decided BIGINT NOT NULL, \
+           account TEXT NOT NULL)",
     select_all: "SELECT id, asked, who, path, body, reason, state, answer, colleague, colleague_reason, decided, account FROM deed",
     insert: ADD,
 };

@@ -8,7 +8,7 @@
 //! Stored types may only gain optional fields. Updates preserve fields written by newer releases.
 
 use super::rows::{SqlStatement, Value, select_all};
-use super::sql::{RowTable, Table};
+use super::sql::RowTable;
 use super::{Database, damaged, if_migrated};
 use crate::journal::StoreError;
 use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
@@ -19,14 +19,11 @@ use std::marker::PhantomData;
 use std::sync::LazyLock;
 
 pub(crate) const TABLE: RowTable = RowTable {
-    table: Table {
-        name: "drawer",
-        probe: "SELECT kind FROM drawer LIMIT 0",
-        // The UNIQUE constraint serves as an index for finding and erasing all of a customer's
-        // records.
-        create: "CREATE TABLE IF NOT EXISTS drawer (kind TEXT NOT NULL, id BYTEA NOT NULL, about BYTEA NOT NULL, \
-               body TEXT NOT NULL, PRIMARY KEY (kind, id), UNIQUE (about, kind, id))",
-    },
+    name: "drawer",
+    // The UNIQUE constraint serves as an index for finding and erasing all of a customer's
+    // records.
+    create: "CREATE TABLE IF NOT EXISTS drawer (kind TEXT NOT NULL, id BYTEA NOT NULL, about BYTEA NOT NULL, \
+           body TEXT NOT NULL, PRIMARY KEY (kind, id), UNIQUE (about, kind, id))",
     select_all: "SELECT kind, id, about, body FROM drawer ORDER BY kind, id",
     insert: ADD,
 };

@@ -2,27 +2,21 @@
 //! blocked.
 
 use super::rows::select_one;
-use super::sql::{RowTable, Table};
+use super::sql::RowTable;
 use super::{Database, if_migrated};
 use crate::journal::StoreError;
 use hundi_ledger::id::PublicKey;
 
 pub(crate) const TABLES: [RowTable; 2] = [
     RowTable {
-        table: Table {
-            name: "own_label",
-            probe: "SELECT author FROM own_label LIMIT 0",
-            create: "CREATE TABLE IF NOT EXISTS own_label (author BYTEA PRIMARY KEY, label TEXT NOT NULL)",
-        },
+        name: "own_label",
+        create: "CREATE TABLE IF NOT EXISTS own_label (author BYTEA PRIMARY KEY, label TEXT NOT NULL)",
         select_all: "SELECT author, label FROM own_label",
         insert: "INSERT INTO own_label (author, label) VALUES ($1, $2) ON CONFLICT (author) DO NOTHING",
     },
     RowTable {
-        table: Table {
-            name: "stopped_device",
-            probe: "SELECT author FROM stopped_device LIMIT 0",
-            create: "CREATE TABLE IF NOT EXISTS stopped_device (author BYTEA PRIMARY KEY, since BIGINT NOT NULL)",
-        },
+        name: "stopped_device",
+        create: "CREATE TABLE IF NOT EXISTS stopped_device (author BYTEA PRIMARY KEY, since BIGINT NOT NULL)",
         select_all: "SELECT author, since FROM stopped_device",
         insert: STOP,
     },

@@ -3,7 +3,7 @@
 //! daily limit.
 
 use super::rows::{Columns, SqlStatement, Value, select_all, select_one};
-use super::sql::{RowTable, Table};
+use super::sql::RowTable;
 use super::{Database, change_requests};
 use crate::journal::StoreError;
 use hundi_gateway_types::dto::guardians::Allowance;
@@ -12,26 +12,20 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) const TABLES: [RowTable; 2] = [
     RowTable {
-        table: Table {
-            name: "guardian",
-            probe: "SELECT ward FROM guardian LIMIT 0",
-            create: "CREATE TABLE IF NOT EXISTS guardian (ward BYTEA PRIMARY KEY, guardian BYTEA NOT NULL, \
-                   since BIGINT NOT NULL, allowance TEXT NOT NULL, UNIQUE (guardian, ward))",
-        },
+        name: "guardian",
+        create: "CREATE TABLE IF NOT EXISTS guardian (ward BYTEA PRIMARY KEY, guardian BYTEA NOT NULL, \
+               since BIGINT NOT NULL, allowance TEXT NOT NULL, UNIQUE (guardian, ward))",
         select_all: "SELECT ward, guardian, since, allowance FROM guardian",
         insert: LINK,
     },
     RowTable {
-        table: Table {
-            name: "guarded_payment",
-            probe: "SELECT ward FROM guarded_payment LIMIT 0",
-            // `amount` is part of the key: a payment may be retried with a different amount before
-            // its outcome is known. Either attempt may succeed, so both count against the daily
-            // limit.
-            create: "CREATE TABLE IF NOT EXISTS guarded_payment (reference TEXT NOT NULL, ward BYTEA NOT NULL, \
-                   day TEXT NOT NULL, currency TEXT NOT NULL, amount BIGINT NOT NULL, \
-                   PRIMARY KEY (ward, reference, amount))",
-        },
+        name: "guarded_payment",
+        // `amount` is part of the key: a payment may be retried with a different amount before
+        // its outcome is known. Either attempt may succeed, so both count against the daily
+        // limit.
+        create: "CREATE TABLE IF NOT EXISTS guarded_payment (reference TEXT NOT NULL, ward BYTEA NOT NULL, \
+               day TEXT NOT NULL, currency TEXT NOT NULL, amount BIGINT NOT NULL, \
+               PRIMARY KEY (ward, reference, amount))",
         select_all: "SELECT reference, ward, day, currency, amount FROM guarded_payment",
         insert: "INSERT INTO guarded_payment (reference, ward, day, currency, amount) VALUES ($1, $2, $3, $4, $5) \
               ON CONFLICT DO NOTHING",

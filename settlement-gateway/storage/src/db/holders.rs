@@ -2,7 +2,7 @@
 
 use super::collections::Collection;
 use super::rows::{Columns, SqlStatement, select_all, select_one};
-use super::sql::{RowTable, Table};
+use super::sql::RowTable;
 use super::{Database, guardians, if_migrated, integrations, login_attempts, sweep_rules};
 use crate::journal::{AccountRow, StoreError};
 use hundi_journal::account::CustomerId;
@@ -13,42 +13,30 @@ use std::ops::RangeInclusive;
 
 pub(crate) const TABLES: [RowTable; 4] = [
     RowTable {
-        table: Table {
-            name: "holder",
-            probe: "SELECT id FROM holder LIMIT 0",
-            // `phone_end` holds the last digits, for look-ups without a country code.
-            create: "CREATE TABLE IF NOT EXISTS holder (id BYTEA PRIMARY KEY, phone_end TEXT NOT NULL, \
-                   phone TEXT NOT NULL, name TEXT NOT NULL, currency TEXT NOT NULL, tier BIGINT NOT NULL, \
-                   since BIGINT NOT NULL, state TEXT NOT NULL, UNIQUE (phone_end, phone))",
-        },
+        name: "holder",
+        // `phone_end` holds the last digits, for look-ups without a country code.
+        create: "CREATE TABLE IF NOT EXISTS holder (id BYTEA PRIMARY KEY, phone_end TEXT NOT NULL, \
+               phone TEXT NOT NULL, name TEXT NOT NULL, currency TEXT NOT NULL, tier BIGINT NOT NULL, \
+               since BIGINT NOT NULL, state TEXT NOT NULL, UNIQUE (phone_end, phone))",
         select_all: "SELECT id, phone_end, phone, name, currency, tier, since, state FROM holder",
         insert: ADD,
     },
     RowTable {
-        table: Table {
-            name: "held_account",
-            probe: "SELECT customer FROM held_account LIMIT 0",
-            create: "CREATE TABLE IF NOT EXISTS held_account (customer BYTEA PRIMARY KEY, holder BYTEA NOT NULL, \
-                   UNIQUE (holder, customer))",
-        },
+        name: "held_account",
+        create: "CREATE TABLE IF NOT EXISTS held_account (customer BYTEA PRIMARY KEY, holder BYTEA NOT NULL, \
+               UNIQUE (holder, customer))",
         select_all: "SELECT customer, holder FROM held_account",
         insert: LINK_ACCOUNT,
     },
     RowTable {
-        table: Table {
-            name: "newcomer",
-            probe: "SELECT holder FROM newcomer LIMIT 0",
-            create: "CREATE TABLE IF NOT EXISTS newcomer (holder BYTEA PRIMARY KEY, pays_from BIGINT NOT NULL)",
-        },
+        name: "newcomer",
+        create: "CREATE TABLE IF NOT EXISTS newcomer (holder BYTEA PRIMARY KEY, pays_from BIGINT NOT NULL)",
         select_all: "SELECT holder, pays_from FROM newcomer",
         insert: START_WAITING_PERIOD,
     },
     RowTable {
-        table: Table {
-            name: "shut_account",
-            probe: "SELECT customer FROM shut_account LIMIT 0",
-            create: "CREATE TABLE IF NOT EXISTS shut_account (customer BYTEA PRIMARY KEY)",
-        },
+        name: "shut_account",
+        create: "CREATE TABLE IF NOT EXISTS shut_account (customer BYTEA PRIMARY KEY)",
         select_all: "SELECT customer FROM shut_account",
         insert: "INSERT INTO shut_account (customer) VALUES ($1) ON CONFLICT (customer) DO NOTHING",
     },

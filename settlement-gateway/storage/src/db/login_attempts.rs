@@ -3,17 +3,14 @@
 
 use super::Database;
 use super::rows::{SqlStatement, select_one};
-use super::sql::{RowTable, Table};
+use super::sql::RowTable;
 use crate::journal::StoreError;
 use blake3::Hash;
 
 pub(crate) const TABLE: RowTable = RowTable {
-    table: Table {
-        name: "login_attempt",
-        probe: "SELECT name FROM login_attempt LIMIT 0",
-        create: "CREATE TABLE IF NOT EXISTS login_attempt \
-               (name BYTEA PRIMARY KEY, failures BIGINT NOT NULL, last BIGINT NOT NULL)",
-    },
+    name: "login_attempt",
+    create: "CREATE TABLE IF NOT EXISTS login_attempt \
+           (name BYTEA PRIMARY KEY, failures BIGINT NOT NULL, last BIGINT NOT NULL)",
     select_all: "SELECT name, failures, last FROM login_attempt",
     insert: "INSERT INTO login_attempt (name, failures, last) VALUES ($1, $2, $3) ON CONFLICT (name) DO NOTHING",
 };

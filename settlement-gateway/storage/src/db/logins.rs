@@ -2,38 +2,29 @@
 //! hashes. `who` identifies the user, as `staff:<login>` or `holder:<id>`.
 
 use super::rows::{Columns, SqlStatement, select_all, select_one};
-use super::sql::{RowTable, Table};
+use super::sql::RowTable;
 use super::{Database, integrations, passkeys};
 use crate::journal::StoreError;
 use blake3::Hash;
 
 pub(crate) const TABLES: [RowTable; 3] = [
     RowTable {
-        table: Table {
-            name: "password",
-            probe: "SELECT who FROM password LIMIT 0",
-            create: "CREATE TABLE IF NOT EXISTS password (who TEXT PRIMARY KEY, hash TEXT NOT NULL)",
-        },
+        name: "password",
+        create: "CREATE TABLE IF NOT EXISTS password (who TEXT PRIMARY KEY, hash TEXT NOT NULL)",
         select_all: "SELECT who, hash FROM password",
         insert: "INSERT INTO password (who, hash) VALUES ($1, $2) ON CONFLICT (who) DO NOTHING",
     },
     RowTable {
-        table: Table {
-            name: "login",
-            probe: "SELECT token FROM login LIMIT 0",
-            create: "CREATE TABLE IF NOT EXISTS login (token BYTEA PRIMARY KEY, who TEXT NOT NULL, \
-                   began BIGINT NOT NULL, ends BIGINT NOT NULL)",
-        },
+        name: "login",
+        create: "CREATE TABLE IF NOT EXISTS login (token BYTEA PRIMARY KEY, who TEXT NOT NULL, \
+               began BIGINT NOT NULL, ends BIGINT NOT NULL)",
         select_all: "SELECT token, who, began, ends FROM login",
         insert: LOG_IN,
     },
     RowTable {
-        table: Table {
-            name: "login_link",
-            probe: "SELECT secret FROM login_link LIMIT 0",
-            create: "CREATE TABLE IF NOT EXISTS login_link (secret BYTEA PRIMARY KEY, who TEXT NOT NULL, \
-                   ends BIGINT NOT NULL)",
-        },
+        name: "login_link",
+        create: "CREATE TABLE IF NOT EXISTS login_link (secret BYTEA PRIMARY KEY, who TEXT NOT NULL, \
+               ends BIGINT NOT NULL)",
         select_all: "SELECT secret, who, ends FROM login_link",
         insert: INSERT_LINK,
     },

@@ -3,7 +3,7 @@
 //! To change a table, append a migration, and never edit a released one. Each statement must be idempotent: an interrupted
 //! migration runs again from its start. SQLite migrates when the file is opened, PostgreSQL in `hundi-gateway migrate`.
 
-use super::sql::{ACCOUNT, ROW_TABLES, TABLES};
+use super::sql::{ACCOUNT, tables};
 use crate::journal::StoreError;
 
 /// One numbered schema change.
@@ -44,8 +44,7 @@ pub(crate) fn pending(
 
 /// Creates the initial tables. An unversioned database may already have any subset of them.
 fn baseline() -> Vec<&'static str> {
-    let whole = ROW_TABLES.iter().map(|whole| whole.table.create);
-    TABLES.iter().map(|table| table.create).chain(whole).chain([ACCOUNT]).collect()
+    tables().into_iter().map(|(_, create)| create).chain([ACCOUNT]).collect()
 }
 
 /// Adds indexes, without which logins and requests would scan tables that grow with the number of

@@ -2,7 +2,7 @@
 //! closed business days.
 
 use super::rows::{Columns, SqlStatement, Value, select_all, select_one};
-use super::sql::{RowTable, Table};
+use super::sql::RowTable;
 use super::{Database, if_migrated, payments};
 use crate::journal::StoreError;
 use hundi_journal::account::CustomerId;
@@ -11,39 +11,27 @@ use std::collections::BTreeMap;
 
 pub(crate) const TABLES: [RowTable; 4] = [
     RowTable {
-        table: Table {
-            name: "device_label",
-            probe: "SELECT author FROM device_label LIMIT 0",
-            create: "CREATE TABLE IF NOT EXISTS device_label (author BYTEA PRIMARY KEY, label TEXT NOT NULL)",
-        },
+        name: "device_label",
+        create: "CREATE TABLE IF NOT EXISTS device_label (author BYTEA PRIMARY KEY, label TEXT NOT NULL)",
         select_all: "SELECT author, label FROM device_label",
         insert: "INSERT INTO device_label (author, label) VALUES ($1, $2) ON CONFLICT (author) DO NOTHING",
     },
     RowTable {
-        table: Table {
-            name: "closed_account",
-            probe: "SELECT customer FROM closed_account LIMIT 0",
-            create: "CREATE TABLE IF NOT EXISTS closed_account (customer BYTEA PRIMARY KEY, closed BIGINT NOT NULL)",
-        },
+        name: "closed_account",
+        create: "CREATE TABLE IF NOT EXISTS closed_account (customer BYTEA PRIMARY KEY, closed BIGINT NOT NULL)",
         select_all: "SELECT customer, closed FROM closed_account",
         insert: CLOSE,
     },
     RowTable {
-        table: Table {
-            name: "closed_day",
-            probe: "SELECT day FROM closed_day LIMIT 0",
-            create: "CREATE TABLE IF NOT EXISTS closed_day (day TEXT PRIMARY KEY, closed BIGINT NOT NULL, \
-                   who TEXT NOT NULL, last BIGINT NOT NULL, figures TEXT NOT NULL)",
-        },
+        name: "closed_day",
+        create: "CREATE TABLE IF NOT EXISTS closed_day (day TEXT PRIMARY KEY, closed BIGINT NOT NULL, \
+               who TEXT NOT NULL, last BIGINT NOT NULL, figures TEXT NOT NULL)",
         select_all: "SELECT day, closed, who, last, figures FROM closed_day",
         insert: CLOSE_DAY,
     },
     RowTable {
-        table: Table {
-            name: "checked_shop",
-            probe: "SELECT customer FROM checked_shop LIMIT 0",
-            create: "CREATE TABLE IF NOT EXISTS checked_shop (customer BYTEA PRIMARY KEY, since BIGINT NOT NULL)",
-        },
+        name: "checked_shop",
+        create: "CREATE TABLE IF NOT EXISTS checked_shop (customer BYTEA PRIMARY KEY, since BIGINT NOT NULL)",
         select_all: "SELECT customer, since FROM checked_shop",
         insert: CHECK_SHOP,
     },

@@ -2,28 +2,22 @@
 
 use super::Database;
 use super::rows::{Columns, select_all, select_one};
-use super::sql::{RowTable, Table};
+use super::sql::RowTable;
 use crate::journal::StoreError;
 use blake3::Hash;
 
 pub(crate) const TABLES: [RowTable; 2] = [
     RowTable {
-        table: Table {
-            name: "passkey",
-            probe: "SELECT id FROM passkey LIMIT 0",
-            create: "CREATE TABLE IF NOT EXISTS passkey (id BYTEA PRIMARY KEY, who TEXT NOT NULL, name TEXT NOT NULL, \
-                   credential TEXT NOT NULL, added BIGINT NOT NULL, used BIGINT NOT NULL)",
-        },
+        name: "passkey",
+        create: "CREATE TABLE IF NOT EXISTS passkey (id BYTEA PRIMARY KEY, who TEXT NOT NULL, name TEXT NOT NULL, \
+               credential TEXT NOT NULL, added BIGINT NOT NULL, used BIGINT NOT NULL)",
         select_all: "SELECT id, who, name, credential, added, used FROM passkey",
         insert: ADD,
     },
     RowTable {
-        table: Table {
-            name: "passkey_challenge",
-            probe: "SELECT secret FROM passkey_challenge LIMIT 0",
-            create: "CREATE TABLE IF NOT EXISTS passkey_challenge (secret BYTEA PRIMARY KEY, who TEXT NOT NULL, \
-                   expected TEXT NOT NULL, ends BIGINT NOT NULL)",
-        },
+        name: "passkey_challenge",
+        create: "CREATE TABLE IF NOT EXISTS passkey_challenge (secret BYTEA PRIMARY KEY, who TEXT NOT NULL, \
+               expected TEXT NOT NULL, ends BIGINT NOT NULL)",
         select_all: "SELECT secret, who, expected, ends FROM passkey_challenge",
         insert: INSERT_CHALLENGE,
     },

@@ -6,7 +6,7 @@
 use super::Database;
 use super::feed::{Notice, with_notice};
 use super::rows::{Columns, SqlStatement, select_all, select_one};
-use super::sql::{RowTable, Table};
+use super::sql::RowTable;
 use crate::journal::StoreError;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_journal::account::CustomerId;
@@ -14,35 +14,26 @@ use hundi_journal::input::{PARTS_MAX, Refund, is_part, part_of};
 
 pub(crate) const TABLES: [RowTable; 3] = [
     RowTable {
-        table: Table {
-            name: "memo",
-            probe: "SELECT reference FROM memo LIMIT 0",
-            create: "CREATE TABLE IF NOT EXISTS memo (reference BYTEA PRIMARY KEY, memo TEXT NOT NULL)",
-        },
+        name: "memo",
+        create: "CREATE TABLE IF NOT EXISTS memo (reference BYTEA PRIMARY KEY, memo TEXT NOT NULL)",
         select_all: "SELECT reference, memo FROM memo",
         insert: INSERT_MEMO,
     },
     RowTable {
-        table: Table {
-            name: "part_back",
-            probe: "SELECT transfer FROM part_back LIMIT 0",
-            // `asked` is the requested refund amount; 0 means the whole remainder.
-            create: "CREATE TABLE IF NOT EXISTS part_back (transfer BYTEA NOT NULL, part BIGINT NOT NULL, \
-                   key BYTEA PRIMARY KEY, reference BYTEA NOT NULL UNIQUE, asked BIGINT NOT NULL, \
-                   UNIQUE (transfer, part))",
-        },
+        name: "part_back",
+        // `asked` is the requested refund amount; 0 means the whole remainder.
+        create: "CREATE TABLE IF NOT EXISTS part_back (transfer BYTEA NOT NULL, part BIGINT NOT NULL, \
+               key BYTEA PRIMARY KEY, reference BYTEA NOT NULL UNIQUE, asked BIGINT NOT NULL, \
+               UNIQUE (transfer, part))",
         select_all: "SELECT transfer, part, key, reference, asked FROM part_back",
         insert: TAKE_PART,
     },
     RowTable {
-        table: Table {
-            name: "money_request",
-            probe: "SELECT id FROM money_request LIMIT 0",
-            create: "CREATE TABLE IF NOT EXISTS money_request (id BYTEA PRIMARY KEY, payee BYTEA NOT NULL, \
-                   payer BYTEA NOT NULL, amount BIGINT NOT NULL, currency TEXT NOT NULL, memo TEXT NOT NULL, \
-                   made BIGINT NOT NULL, expires BIGINT NOT NULL, state TEXT NOT NULL, \
-                   UNIQUE (payer, made, id), UNIQUE (payee, made, id))",
-        },
+        name: "money_request",
+        create: "CREATE TABLE IF NOT EXISTS money_request (id BYTEA PRIMARY KEY, payee BYTEA NOT NULL, \
+               payer BYTEA NOT NULL, amount BIGINT NOT NULL, currency TEXT NOT NULL, memo TEXT NOT NULL, \
+               made BIGINT NOT NULL, expires BIGINT NOT NULL, state TEXT NOT NULL, \
+               UNIQUE (payer, made, id), UNIQUE (payee, made, id))",
         select_all: "SELECT id, payee, payer, amount, currency, memo, made, expires, state FROM money_request",
         insert: INSERT_REQUEST,
     },

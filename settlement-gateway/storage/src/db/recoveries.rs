@@ -3,16 +3,13 @@
 
 use super::Database;
 use super::rows::{Columns, select_all};
-use super::sql::{RowTable, Table};
+use super::sql::RowTable;
 use crate::journal::StoreError;
 
 pub(crate) const TABLE: RowTable = RowTable {
-    table: Table {
-        name: "recovery",
-        probe: "SELECT first FROM recovery LIMIT 0",
-        create: "CREATE TABLE IF NOT EXISTS recovery (first BIGINT PRIMARY KEY, last BIGINT NOT NULL, \
-               since BIGINT NOT NULL, went_on BIGINT NOT NULL)",
-    },
+    name: "recovery",
+    create: "CREATE TABLE IF NOT EXISTS recovery (first BIGINT PRIMARY KEY, last BIGINT NOT NULL, \
+           since BIGINT NOT NULL, went_on BIGINT NOT NULL)",
     select_all: "SELECT first, last, since, went_on FROM recovery",
     insert: ADD,
 };

@@ -2,15 +2,12 @@
 //! longer be paid.
 
 use super::Database;
-use super::sql::{RowTable, Table};
+use super::sql::RowTable;
 use crate::journal::StoreError;
 
 pub(crate) const TABLE: RowTable = RowTable {
-    table: Table {
-        name: "withdrawn_sale",
-        probe: "SELECT reference FROM withdrawn_sale LIMIT 0",
-        create: "CREATE TABLE IF NOT EXISTS withdrawn_sale (reference BYTEA PRIMARY KEY, since BIGINT NOT NULL)",
-    },
+    name: "withdrawn_sale",
+    create: "CREATE TABLE IF NOT EXISTS withdrawn_sale (reference BYTEA PRIMARY KEY, since BIGINT NOT NULL)",
     select_all: "SELECT reference, since FROM withdrawn_sale",
     insert: WITHDRAW,
 };

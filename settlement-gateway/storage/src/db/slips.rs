@@ -2,15 +2,12 @@
 
 use super::Database;
 use super::rows::select_one;
-use super::sql::{RowTable, Table};
+use super::sql::RowTable;
 use crate::journal::StoreError;
 
 pub(crate) const TABLE: RowTable = RowTable {
-    table: Table {
-        name: "slip",
-        probe: "SELECT reference FROM slip LIMIT 0",
-        create: "CREATE TABLE IF NOT EXISTS slip (reference BYTEA PRIMARY KEY, number TEXT NOT NULL)",
-    },
+    name: "slip",
+    create: "CREATE TABLE IF NOT EXISTS slip (reference BYTEA PRIMARY KEY, number TEXT NOT NULL)",
     select_all: "SELECT reference, number FROM slip",
     insert: INSERT,
 };

@@ -8,16 +8,10 @@ use super::{
     passkeys, payments, recoveries, sales, slips, staff, sweep_rules,
 };
 
-/// A table's name, a query that fails if the table is missing, and its `CREATE` statement.
-pub(crate) struct Table {
-    pub(crate) name: &'static str,
-    pub(crate) probe: &'static str,
-    pub(crate) create: &'static str,
-}
-
 /// A table whose rows can be copied verbatim to another database.
 pub struct RowTable {
-    pub(crate) table: Table,
+    pub(crate) name: &'static str,
+    pub(crate) create: &'static str,
     /// Query that selects every row.
     pub(crate) select_all: &'static str,
     /// Statement that inserts a row unless its key already exists.
@@ -35,13 +29,13 @@ pub(crate) const ROW_TABLES: [RowTable; 28] = {
     [a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t, u, v, w, x, y, z, found, rest]
 };
 
-/// Tables that each have their own code for copying to another database, unlike `ROW_TABLES`.
-/// `account` is not listed, because in PostgreSQL it is created with the journal's tables.
-pub(crate) const TABLES: [Table; 3] = [
-    Table { name: "invitation", probe: "SELECT id FROM invitation LIMIT 0", create: INVITATION },
-    Table { name: "device", probe: "SELECT author FROM device LIMIT 0", create: DEVICE },
-    Table { name: "contact", probe: "SELECT customer FROM contact LIMIT 0", create: CONTACT },
-];
+/// Lists each table's name and `CREATE` statement. `account` is not listed, because in PostgreSQL it
+/// is created with the journal's tables.
+pub(crate) fn tables() -> Vec<(&'static str, &'static str)> {
+    // These have their own code for copying to another database.
+    let special = [("invitation", INVITATION), ("device", DEVICE), ("contact", CONTACT)];
+    special.into_iter().chain(ROW_TABLES.map(|it| (it.name, it.create))).collect()
+}
 
 const INVITATION: &str = "CREATE TABLE IF NOT EXISTS invitation (\
      id BYTEA PRIMARY KEY, name TEXT NOT NULL, currency TEXT NOT NULL, limit_minor BIGINT NOT NULL, \

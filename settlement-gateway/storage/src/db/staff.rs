@@ -2,18 +2,15 @@
 
 use super::collections::Collection;
 use super::rows::{Columns, SqlStatement, select_all, select_one};
-use super::sql::{RowTable, Table};
+use super::sql::RowTable;
 use super::{Database, if_migrated};
 use crate::journal::StoreError;
 use hundi_gateway_types::dto::staff::Role;
 
 pub(crate) const TABLE: RowTable = RowTable {
-    table: Table {
-        name: "staff",
-        probe: "SELECT login FROM staff LIMIT 0",
-        create: "CREATE TABLE IF NOT EXISTS staff (login TEXT PRIMARY KEY, name TEXT NOT NULL, \
-               role TEXT NOT NULL, since BIGINT NOT NULL, ended BIGINT NOT NULL)",
-    },
+    name: "staff",
+    create: "CREATE TABLE IF NOT EXISTS staff (login TEXT PRIMARY KEY, name TEXT NOT NULL, \
+           role TEXT NOT NULL, since BIGINT NOT NULL, ended BIGINT NOT NULL)",
     select_all: "SELECT login, name, role, since, ended FROM staff",
     insert: "INSERT INTO staff (login, name, role, since, ended) VALUES ($1, $2, $3, $4, $5) \
           ON CONFLICT (login) DO NOTHING",

@@ -6,18 +6,15 @@
 
 use super::Database;
 use super::rows::{Value, invalid_row, select_all, select_one};
-use super::sql::{RowTable, Table};
+use super::sql::RowTable;
 use crate::journal::StoreError;
 use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
 use hundi_gateway_types::dto::sweep_rules::SweepTrigger;
 use serde::{Deserialize, Serialize};
 
 pub const TABLE: RowTable = RowTable {
-    table: Table {
-        name: "own_rules",
-        probe: "SELECT holder FROM own_rules LIMIT 0",
-        create: "CREATE TABLE IF NOT EXISTS own_rules (holder BYTEA PRIMARY KEY, rules TEXT NOT NULL)",
-    },
+    name: "own_rules",
+    create: "CREATE TABLE IF NOT EXISTS own_rules (holder BYTEA PRIMARY KEY, rules TEXT NOT NULL)",
     select_all: "SELECT holder, rules FROM own_rules",
     insert: ADD,
 };

@@ -34,7 +34,7 @@ use super::{
 };
 use crate::db::damaged::DamagedRows;
 use crate::db::rows::{Columns, PAGE_ROWS, Rows};
-use crate::db::sql::{ACCOUNTS, READ_ACCOUNT, ROW_TABLES, TABLES, Table};
+use crate::db::sql::{ACCOUNTS, READ_ACCOUNT, tables};
 use chunks::unpack;
 use connection::{Connector, PgError, Session};
 use hundi_journal::account::CustomerId;
@@ -121,13 +121,9 @@ impl Drop for Postgres {
 
 /// Creates an auxiliary table if it is missing. Without the privilege to do so, logs a warning and
 /// continues; queries on the table then fail.
-async fn ensure_table(
-    session: &mut Session,
-    probe_sql: &str,
-    table: &str,
-    name: &str,
-) -> Result<(), PgError> {
-    if !session.try_execute(probe_sql).await? && !session.try_execute(table).await? {
+async fn ensure_table(session: &mut Session, name: &str, create: &str) -> Result<(), PgError> {
+    let probe = format!("SELECT 1 FROM {name} LIMIT 0");
+    if !session.try_execute(&probe).await? && !session.try_execute(create).await? {
         tracing::warn!(
             "table `{name}` is missing and this gateway cannot create it: run `hundi-gateway migrate`"
         );
@@ -151,12 +147,11 @@ impl Postgres {
             if !schema::pending_db_migrations(session, address).await?.is_empty() {
                 tracing::warn!("the customer database lacks indexes that a large bank needs: run `hundi-gateway migrate`");
             }
-            ensure_table(session, cursors::PROBE, cursors::TABLE, "told").await?;
-            ensure_table(session, standing_limits::PROBE, standing_limits::TABLE, "standing").await?;
+            ensure_table(session, "told", cursors::TABLE).await?;
+            ensure_table(session, "standing", standing_limits::TABLE).await?;
             standing_limits::ensure_index(session).await?;
-            let whole = ROW_TABLES.iter().map(|whole| &whole.table);
-            for Table { name, probe: probe_sql, create: create_sql } in TABLES.iter().chain(whole) {
-                ensure_table(session, probe_sql, create_sql, name).await?;
+            for (name, create) in tables() {
+                ensure_table(session, name, create).await?;
             }
             Ok(())
         })?;

@@ -8,7 +8,6 @@ use hundi_ledger::id::PublicKey;
 
 pub(super) const TABLE: &str =
     "CREATE TABLE IF NOT EXISTS told (payee BYTEA PRIMARY KEY, cursor BYTEA NOT NULL)";
-pub(super) const PROBE: &str = "SELECT payee FROM told LIMIT 0";
 const READ: &str = "SELECT cursor FROM told WHERE payee = $1";
 const PUT: &str = "INSERT INTO told (payee, cursor) SELECT * FROM unnest($1::BYTEA[], $2::BYTEA[]) \
                    ON CONFLICT (payee) DO UPDATE SET cursor = excluded.cursor WHERE told.cursor < excluded.cursor";

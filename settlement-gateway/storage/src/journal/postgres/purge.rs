@@ -9,7 +9,7 @@
 use super::Postgres;
 use super::connection::{PgError, Session};
 use crate::db::erase;
-use crate::db::sql::{ROW_TABLES, TABLES};
+use crate::db::sql;
 use crate::journal::StoreError;
 use std::time::{Duration, Instant};
 use tokio_postgres::error::SqlState;
@@ -107,7 +107,7 @@ impl<'a> Purge<'a> {
 
     async fn run(&self) -> Result<(), PgError> {
         self.execute(CLEAN_UP).await?;
-        let tables = TABLES.iter().chain(ROW_TABLES.iter().map(|it| &it.table)).map(|it| it.name);
+        let tables = sql::tables().into_iter().map(|(name, _)| name);
         for table in tables.chain(["account"]) {
             if let Err(error) = self.rewrite(table).await {
                 // Free the copy's space now. If the connection is lost, the next purge does that.

@@ -9,7 +9,6 @@ use hundi_ledger::id::PublicKey;
 
 pub(super) const TABLE: &str =
     "CREATE TABLE IF NOT EXISTS standing (author BYTEA PRIMARY KEY, terms BYTEA NOT NULL)";
-pub(super) const PROBE: &str = "SELECT author FROM standing LIMIT 0";
 pub(super) const ALL: &str = "SELECT author, terms FROM standing";
 const READ: &str = "SELECT author, terms FROM standing WHERE author = ANY($1::BYTEA[])";
 const ADD: &str = "INSERT INTO standing (author, terms) VALUES ($1, $2) ON CONFLICT DO NOTHING";
