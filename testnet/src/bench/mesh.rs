@@ -9,7 +9,6 @@ mod customers;
 mod device;
 mod district;
 mod load;
-mod meter;
 mod mint;
 mod scale;
 mod village;
@@ -19,12 +18,12 @@ use crate::town::expect::Expectations;
 use crate::town::process::check_interrupted;
 use crate::town::progress::Progress;
 use crate::town::report::{Report, Table};
+use crate::town::tcp_proxy::Road;
 use anyhow::{Result, bail, ensure};
 use app::Phone;
 use bank::Bank;
 use clap::{Args, ValueEnum, value_parser};
 use customers::Customers;
-use meter::Meter;
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::path::PathBuf;
@@ -188,7 +187,7 @@ fn measure(count: u32, args: &MeshArgs, progress: &Progress) -> Result<TrafficSt
     progress.say(&format!("{count} customers: seeding"));
     let bank = Bank::start(count)?;
     let mut customers = Customers::new(&bank, count, args.active)?;
-    let (app_meter, wallet_meter) = (&bank.origin, Meter::start(bank.public)?);
+    let (app_meter, wallet_meter) = (&bank.origin, Road::new(bank.public)?);
     let app = Phone::join(&bank)?;
     let mut wallet = Wallet::join(&bank, &wallet_meter, "Web wallet")?;
     let first_sync_bytes = app_meter.bytes().max(wallet_meter.bytes());
@@ -213,7 +212,7 @@ fn measure(count: u32, args: &MeshArgs, progress: &Progress) -> Result<TrafficSt
             totals.push(app_meter.bytes() + wallet_meter.bytes());
         }
     }
-    let month = |meter: &Meter, first: u64| (meter.bytes() - first) * 30 / u64::from(args.days);
+    let month = |meter: &Road, first: u64| (meter.bytes() - first) * 30 / u64::from(args.days);
     let month = [month(app_meter, before[0]), month(&wallet_meter, before[1])];
     progress.say(&format!("{count} customers: {CONNECTED_WALLETS} connected wallets"));
     let ([gateway_bytes_per_payment, gateway_bytes_per_payment_and_renewal], known_to_new) =
@@ -259,7 +258,7 @@ fn exchange_payments(app: &Phone, wallet: &mut Wallet, count: u64) -> Result<()>
 /// without and with a grant renewal, and the lowest number of freezes that any wallet held after
 /// its first sync.
 fn measure_fan_out(bank: &Bank) -> Result<([u64; 2], u64)> {
-    let (meter, mut wallets, mut known) = (Meter::start(bank.public)?, Vec::new(), u64::MAX);
+    let (meter, mut wallets, mut known) = (Road::new(bank.public)?, Vec::new(), u64::MAX);
     for number in 0..CONNECTED_WALLETS {
         let wallet = Wallet::join(bank, &meter, &format!("Shop {number}"))?;
         known = known.min(wallet.alerts_after_first_session);

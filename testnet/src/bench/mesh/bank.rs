@@ -1,9 +1,9 @@
 //! A gateway with pre-populated customers. Runs in-process, because only then can its clock be
 //! advanced.
 
-use super::meter::Meter;
 use super::{LIMIT_MINOR, customers, wait_until};
 use crate::bench::customer_api;
+use crate::town::tcp_proxy::Road;
 use anyhow::{Context, Result};
 use hundi_gateway::app::build_with_clock;
 use hundi_gateway_runtime::config::{Config, PublicListener};
@@ -20,7 +20,7 @@ pub(super) struct Bank {
     pub(super) staff: Client,
     pub(super) public: SocketAddr,
     /// The byte-counting proxy at the bank's public URL. Only the Android app uses it.
-    pub(super) origin: Meter,
+    pub(super) origin: Road,
     _runtime: Runtime,
     pub(super) dir: TempDir,
 }
@@ -32,8 +32,8 @@ impl Bank {
         customer_api::open(dir.path(), &home)?.0.stop()?;
         customers::seed(&home, customers)?;
         let public = hundi_kit::own_address();
-        let (origin, home) = (Meter::start(public)?, Home::open(&home)?);
-        let (url, page) = (Some(format!("http://{}", origin.address)), dir.path().join("page"));
+        let (origin, home) = (Road::new(public)?, Home::open(&home)?);
+        let (url, page) = (Some(format!("http://{}", origin.from)), dir.path().join("page"));
         let listener = Some(PublicListener { address: public, url, page });
         let config = Config { public: listener, ..Config::new(home.clone()) };
         let runtime = Runtime::new()?;
@@ -50,7 +50,7 @@ impl Bank {
     }
 
     pub(super) fn url(&self) -> String {
-        format!("http://{}", self.origin.address)
+        format!("http://{}", self.origin.from)
     }
 
     pub(super) fn advance(&self, seconds: u32) -> Result<()> {

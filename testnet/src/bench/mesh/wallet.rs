@@ -2,8 +2,8 @@
 
 use super::bank::Bank;
 use super::device::Device;
-use super::meter::Meter;
 use super::{PAYMENT_MINOR, wait_until};
+use crate::town::tcp_proxy::Road;
 use anyhow::{Context, Result};
 use hundi_browser::call::{BANK, CallKind};
 use hundi_kit::http::Http;
@@ -23,11 +23,11 @@ pub(super) struct Wallet {
 
 impl Wallet {
     /// Creates a wallet, enrols it at the bank and leaves it connected.
-    pub(super) fn join(bank: &Bank, meter: &Meter, name: &str) -> Result<Self> {
+    pub(super) fn join(bank: &Bank, meter: &Road, name: &str) -> Result<Self> {
         let mut wallet = Self {
             device: Device::new(name)?,
-            proxy: meter.address,
-            http: Http::new(format!("http://{}", meter.address)),
+            proxy: meter.from,
+            http: Http::new(format!("http://{}", meter.from)),
             socket: None,
             alerts_after_first_session: 0,
         };
