@@ -4,7 +4,7 @@
 //! trip later. If the contact has a byte budget, both directions share it.
 
 use super::measure::{LENGTH_BYTES, Meter, Sample, thread_ns};
-use super::world::Node;
+use super::world::{Node, WritableShelf};
 use anyhow::{Result, anyhow};
 use hundi_ledger::replica::Key;
 use hundi_ledger::sync::{Config, Out, Session, TAG_ITEM};
@@ -29,8 +29,8 @@ impl Opening {
         }
     }
 
-    fn config(self, nodes: &[Node; 2], side: usize) -> Config {
-        let advertised = |node: &Node| node.replica.fingerprint(&[7; 32]);
+    fn config<S>(self, nodes: &[Node<S>; 2], side: usize) -> Config {
+        let advertised = |node: &Node<S>| node.replica.fingerprint(&[7; 32]);
         let differs = advertised(&nodes[0]) != advertised(&nodes[1]);
         Config {
             // Lift the item limit, so that one session sends everything the peer lacks.
@@ -65,8 +65,8 @@ enum Sent {
     Item(Key),
 }
 
-struct Link<'nodes> {
-    nodes: &'nodes mut [Node; 2],
+struct Link<'nodes, S> {
+    nodes: &'nodes mut [Node<S>; 2],
     sessions: [Session; 2],
     /// Messages sent but not yet delivered, indexed by sender.
     in_flight: [VecDeque<Sent>; 2],
@@ -81,8 +81,8 @@ struct Link<'nodes> {
 ///
 /// # Errors
 /// Fails if a session rejects a message or an item fails verification.
-pub fn meet(
-    nodes: &mut [Node; 2],
+pub fn meet<S: WritableShelf>(
+    nodes: &mut [Node<S>; 2],
     handshake: &[u8; 32],
     opening: Opening,
     budget: Option<u64>,
@@ -119,7 +119,7 @@ pub fn meet(
     Ok(link.contact)
 }
 
-impl Link<'_> {
+impl<S: WritableShelf> Link<'_, S> {
     fn run(&mut self) -> Result<()> {
         for trip in 1..=TRIPS_MAX {
             if self.in_flight.iter().all(VecDeque::is_empty) {
@@ -147,7 +147,7 @@ impl Link<'_> {
     fn deliver(&mut self, from: usize, sent: Sent, trip: u64) -> Result<bool> {
         let bytes = match sent {
             Sent::Message(bytes) => bytes,
-            Sent::Item(key) => match self.nodes[from].stored(&key) {
+            Sent::Item(key) => match self.nodes[from].shelf.item(&key) {
                 Some(item) => [&[TAG_ITEM][..], &item].concat(),
                 None => return Ok(true),
             },

@@ -13,9 +13,15 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
+/// An item store that takes a replica's changes.
+pub trait WritableShelf: Shelf {
+    /// Applies the changes in order.
+    fn apply_changes(&mut self, changes: Vec<Change>);
+}
+
 /// Copy-on-write item store: a base shared by all nodes, and one node's own changes.
 #[derive(Clone, Debug, Default)]
-pub(super) struct LayeredStore {
+pub struct LayeredStore {
     base: Arc<BTreeMap<Key, Vec<u8>>>,
     own: BTreeMap<Key, Option<Vec<u8>>>,
 }
@@ -35,6 +41,15 @@ impl Shelf for LayeredStore {
     }
 }
 
+impl WritableShelf for LayeredStore {
+    fn apply_changes(&mut self, changes: Vec<Change>) {
+        self.own.extend(changes.into_iter().map(|change| match change {
+            Change::Put { key, bytes } => (key, Some(bytes)),
+            Change::Delete { key } => (key, None),
+        }));
+    }
+}
+
 /// Returns an author's grants and log entries, the only per-author items in this benchmark.
 fn author_items<'a, T>(
     items: &'a BTreeMap<Key, T>,
@@ -45,20 +60,15 @@ fn author_items<'a, T>(
     items.range(grants).chain(items.range(entries))
 }
 
-/// A replica with an in-memory item store.
+/// A replica with its item store.
 #[derive(Clone, Debug)]
-pub struct Node {
+pub struct Node<S = LayeredStore> {
     /// The node's replicated state.
     pub replica: Replica,
-    pub(super) shelf: LayeredStore,
+    pub(super) shelf: S,
 }
 
-impl Node {
-    /// Returns the item stored under `key`.
-    pub fn stored(&self, key: &Key) -> Option<Vec<u8>> {
-        self.shelf.item(key)
-    }
-
+impl<S: WritableShelf> Node<S> {
     /// Decodes, verifies, applies and stores an item, as a real node does.
     ///
     /// # Errors
@@ -71,15 +81,12 @@ impl Node {
 
     fn apply(&mut self, item: VerifiedItem) -> Status {
         let applied = self.replica.apply(item, &self.shelf);
-        for change in applied.changes {
-            match change {
-                Change::Put { key, bytes } => self.shelf.own.insert(key, Some(bytes)),
-                Change::Delete { key } => self.shelf.own.insert(key, None),
-            };
-        }
+        self.shelf.apply_changes(applied.changes);
         applied.status
     }
+}
 
+impl Node {
     /// Moves this node's own items into the shared base, so that later clones do not copy them.
     fn share_items(&mut self) {
         let own = std::mem::take(&mut self.shelf.own);

@@ -2,14 +2,12 @@
 //! items that differ stay in in-memory overlays and are never persisted.
 
 use super::device::Device;
-use crate::bench::measure::Meter;
-use anyhow::{Result, bail, ensure};
-use hundi_ledger::record::item::Item;
-use hundi_ledger::replica::{Change, Replica, Shelf};
-use hundi_ledger::sync::{Config, Out, Session, TAG_ITEM};
+use crate::bench::contact::{Opening, meet};
+use crate::bench::world::{Node, WritableShelf};
+use anyhow::{Result, ensure};
+use hundi_ledger::replica::Change;
 use hundi_node::daemon::Overlay;
 use hundi_node::engine::Write;
-use std::collections::VecDeque;
 use std::sync::Arc;
 
 const HANDSHAKE: [u8; 32] = [5; 32];
@@ -24,22 +22,13 @@ pub(super) struct SyncStats {
     pub(super) unequal: u64,
 }
 
-struct Side {
-    replica: Replica,
-    shelf: Overlay,
-}
-
-impl Side {
-    fn apply_item(&mut self, bytes: &[u8]) -> Result<()> {
-        let item = Item::decode(&self.replica.network(), bytes)?;
-        let item = self.replica.trust().verify(item)?;
-        let applied = self.replica.apply(item, &self.shelf);
-        let writes = applied.changes.into_iter().map(|change| match change {
+impl WritableShelf for Overlay {
+    fn apply_changes(&mut self, changes: Vec<Change>) {
+        let writes = changes.into_iter().map(|change| match change {
             Change::Put { key, bytes } => Write::Item { key, bytes },
             Change::Delete { key } => Write::DeleteItem { key },
         });
-        drop(self.shelf.add(1, writes.collect()));
-        Ok(())
+        drop(self.add(1, writes.collect()));
     }
 }
 
@@ -48,64 +37,17 @@ pub(super) fn sync_copies(device: &Device, fresh: &[Vec<u8>]) -> Result<SyncStat
     let mut sides = [(); 2].map(|()| {
         let mut replica = device.engine().replica().clone();
         replica.evict(0);
-        Side { replica, shelf: Overlay::new(Arc::clone(device.store())) }
+        Node { replica, shelf: Overlay::new(Arc::clone(device.store())) }
     });
     for (at, item) in fresh.iter().enumerate() {
-        sides[at % 2].apply_item(item)?;
+        sides[at % 2].take(item)?;
     }
-    let mut meter = Meter::default();
-    let mut on_link = VecDeque::new();
-    let mut bytes = 0;
-    let config = || Config { others_items_max: usize::MAX, ..Config::default() };
-    let mut open = |side: usize| {
-        let Side { replica, shelf } = &sides[side];
-        let work = || Session::open(side == 0, &HANDSHAKE, replica, shelf, config());
-        meter.run(side, work, |(_, outs)| heap_bytes(outs))
-    };
-    let ((first, opening), (second, nothing)) = (open(0), open(1));
-    let mut sessions = [first, second];
-    let mut outputs = vec![(0, opening), (1, nothing)];
-    loop {
-        for (side, outs) in outputs.drain(..) {
-            for out in outs {
-                match out {
-                    Out::Send(message) => on_link.push_back((1 - side, message)),
-                    Out::SendItem(key) => {
-                        let Some(item) = sides[side].shelf.item(&key) else {
-                            bail!("an item that was named is not stored");
-                        };
-                        on_link.push_back((1 - side, [&[TAG_ITEM][..], &item].concat()));
-                    }
-                    Out::Received(item) => sides[side].apply_item(&item)?,
-                    Out::Done { in_sync } => ensure!(in_sync, "a session ends before its time"),
-                }
-            }
-        }
-        let Some((to, message)) = on_link.pop_front() else { break };
-        bytes += message.len() as u64;
-        let Side { replica, shelf } = &sides[to];
-        let session = &mut sessions[to];
-        let outs = meter.run(
-            to,
-            || session.handle(&message, replica, shelf),
-            |outs| outs.as_ref().map_or(0, heap_bytes),
-        )?;
-        outputs.push((to, outs));
-    }
+    let contact = meet(&mut sides, &HANDSHAKE, Opening::Blind, None)?;
+    ensure!(contact.in_sync, "a session ends before its time");
     let all = device.engine().replica().entries_len() + fresh.len();
-    let lacks = |side: &&Side| side.replica.entries_len() != all;
     Ok(SyncStats {
-        bytes,
-        session_bytes: meter.peak_bytes.into_iter().max().unwrap_or(0),
-        unequal: sides.iter().filter(lacks).count() as u64,
+        bytes: contact.cost.total(),
+        session_bytes: contact.cost.meter.peak_bytes.into_iter().max().unwrap_or(0),
+        unequal: sides.iter().filter(|side| side.replica.entries_len() != all).count() as u64,
     })
-}
-
-/// Returns the heap size of a session's outputs, which is excluded from the session's memory.
-fn heap_bytes(outs: &Vec<Out>) -> usize {
-    let inside = outs.iter().map(|out| match out {
-        Out::Send(bytes) | Out::Received(bytes) => bytes.capacity(),
-        Out::SendItem(_) | Out::Done { .. } => 0,
-    });
-    outs.capacity() * size_of::<Out>() + inside.sum::<usize>()
 }
