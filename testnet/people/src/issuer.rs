@@ -1,7 +1,7 @@
 //! A mock bank without a journal that signs any record, valid or not, for testing devices.
 
-use crate::{amount, rupees};
-use hundi_ledger::codec::{List, Text};
+use crate::{Bank, amount, network, rupees};
+use hundi_ledger::codec::List;
 use hundi_ledger::cover::Cover;
 use hundi_ledger::id::{AuthorId, BankNumber, Hash, NetworkId, SealingKey, Serial};
 use hundi_ledger::mail::{self, Dispatch, Envelope, Header, Notice};
@@ -12,8 +12,8 @@ use hundi_ledger::record::checkpoint::{Checkpoint, Frontier, Name, Outcome, tag}
 use hundi_ledger::record::freeze::{Freeze, FreezeReason};
 use hundi_ledger::record::grant::Grant;
 use hundi_ledger::record::item::Item;
-use hundi_ledger::record::network::{Bank as Listed, Definition, Network};
-use hundi_ledger::record::{Record, Signed, VERSION, sign};
+use hundi_ledger::record::network::Network;
+use hundi_ledger::record::{Record, Signed, VERSION, Verified, sign};
 use hundi_ledger::seal::SealingSecret;
 use hundi_ledger::sign::SecretKey;
 
@@ -21,6 +21,7 @@ use hundi_ledger::sign::SecretKey;
 pub const START: u32 = 1_700_000_000;
 
 /// Signs records for both banks of a test network, which share the same keys.
+#[derive(Debug)]
 pub struct Issuer {
     root: SecretKey,
     online: SecretKey,
@@ -33,19 +34,13 @@ impl Issuer {
     /// Creates an issuer for a network called `name`.
     pub fn new(name: &str) -> Self {
         let [root, online] = [200, 201].map(|seed| SecretKey::from_seed(&[seed; 32]));
-        let banks = [(1, "First Bank"), (2, "Second Bank")].map(|(number, name)| Listed {
-            number: BankNumber(number),
-            root: root.public(),
-            name: Text::new(name).unwrap(),
-        });
-        let definition = Definition {
-            version: VERSION,
-            name: Text::new(name).unwrap(),
-            start: START,
-            epoch_seconds: 60 * 24 * 3600,
-            banks: List::new(banks.into()).unwrap(),
-        };
-        let network = Network::new(definition).unwrap();
+        let banks = [(1, "First Bank"), (2, "Second Bank")]
+            .map(|(number, name)| Bank { name, ..Bank::new(BankNumber(number), [200; 4]) });
+        Self::with_keys(network(name, START, 60 * 24 * 3600, &banks), root, online)
+    }
+
+    /// Creates an issuer for a network whose banks have the key `root`.
+    pub fn with_keys(network: Network, root: SecretKey, online: SecretKey) -> Self {
         let sealing = SealingSecret::from_bytes(&[202; 32]);
         Self { root, online, sealing, network }
     }
@@ -104,6 +99,11 @@ impl Issuer {
             policy: None,
             display_name: None,
         }
+    }
+
+    /// Signs a grant.
+    pub fn sign_grant(&self, grant: Grant) -> Verified<Signed<Grant>> {
+        sign(&self.id(), grant, &self.online).unwrap()
     }
 
     /// Signs a grant, and returns it as an encoded item.

@@ -146,7 +146,7 @@ impl Rate {
 pub(super) fn run(options: &Options, facts: &mut Results, progress: &Progress) -> Result<()> {
     let authors = options.authors;
     let dir = tempfile::tempdir().context("cannot make a directory for the store")?;
-    let signer = Signer::new(SEED, SHAPE)?;
+    let signer = Signer::new(SEED, SHAPE);
     progress.say(&format!("filling a store: {authors} authors with {} entries", SHAPE.entries));
     fill(dir.path(), &signer, authors)?;
 
@@ -207,7 +207,7 @@ pub(super) fn run(options: &Options, facts: &mut Results, progress: &Progress) -
 /// in batches of the maximum command size.
 fn fill(dir: &std::path::Path, signer: &Signer, authors: usize) -> Result<()> {
     let (mut device, _) = Device::open(dir, signer)?;
-    device.publish(signer.bank_items()?.to_vec())?;
+    device.publish(signer.bank_items().to_vec())?;
     for first in (0..authors).step_by(BATCH) {
         let signed = signer.sign(first..authors.min(first + BATCH))?;
         let pieces = signed.into_iter().flat_map(|(_, items)| items);
@@ -281,7 +281,7 @@ mod tests {
     fn populated_store_reopens_accepts_new_entries_and_syncs() {
         let shape = Shape { entries: 3, ..SHAPE };
         let world = World::new(9, 30, shape).unwrap();
-        let signer = Signer::new(9, shape).unwrap();
+        let signer = Signer::new(9, shape);
         let dir = tempfile::tempdir().unwrap();
         fill(dir.path(), &signer, 30).unwrap();
         let (mut device, _) = Device::open(dir.path(), &signer).unwrap();

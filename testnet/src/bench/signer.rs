@@ -3,28 +3,22 @@
 //! because relays see only ciphertext.
 
 use anyhow::{Result, anyhow};
-use hundi_ledger::codec::{List, Text};
-use hundi_ledger::id::{AuthorId, BankNumber, Hash, NetworkId, SealingKey, Serial};
-use hundi_ledger::money::{Amount, Currency};
-use hundi_ledger::record::bulletin::{Bulletin, freezes_digest};
-use hundi_ledger::record::certificate::{Certificate, ROLE_ISSUE, ROLE_SETTLE};
+use hundi_ledger::id::{AuthorId, Hash, SealingKey, Serial};
+use hundi_ledger::record::VERSION;
 use hundi_ledger::record::entry::{Entry, Header, Kind, Position, body_hash};
 use hundi_ledger::record::grant::Grant;
 use hundi_ledger::record::item::Item;
-use hundi_ledger::record::network::{Bank, Definition, Network};
-use hundi_ledger::record::{VERSION, sign};
+use hundi_ledger::record::network::Network;
 use hundi_ledger::sign::SecretKey;
 use hundi_ledger::trust::VerifiedItem;
+use hundi_people::{BANK, Bank, Issuer, START, amount, network};
 use hundi_seeded::SeededRng;
 use std::ops::Range;
 
-/// Start time of the network, in Unix seconds.
-pub(super) const START: u32 = 1_700_000_000;
 /// Period over which the authors' start times are spread, in seconds.
 const SPREAD_SECONDS: u32 = 30 * 86_400;
 /// Size of an encrypted payment body with a 16-byte memo, in bytes.
 const BODY_BYTES: usize = 127;
-const BANK: BankNumber = BankNumber(1);
 /// Number of authors generated and applied at a time, to bound memory.
 pub const BATCH: usize = 8 * 1024;
 /// Spending limit of every generated grant, in minor units.
@@ -70,62 +64,26 @@ pub type Enrolled = (Writer, Vec<(Piece, VerifiedItem)>);
 pub struct Signer {
     seed: u64,
     shape: Shape,
-    network: Network,
-    online: SecretKey,
-    currency: Currency,
+    issuer: Issuer,
 }
 
 impl Signer {
     /// Creates a signer whose keys are derived from `seed`.
-    ///
-    /// # Errors
-    /// Fails if the generated network definition is invalid.
-    pub fn new(seed: u64, shape: Shape) -> Result<Self> {
-        Ok(Self {
-            seed,
-            shape,
-            network: network(&secret(seed, u64::MAX))?,
-            online: secret(seed, u64::MAX - 1),
-            currency: Currency::new("INR")?,
-        })
+    pub fn new(seed: u64, shape: Shape) -> Self {
+        let bank = Bank { number: BANK, name: "Bank", seeds: [key_seed(seed, u64::MAX); 4] };
+        let network = network("Bench", START, 3_600, &[bank]);
+        let issuer = Issuer::with_keys(network, bank.root(), secret(seed, u64::MAX - 1));
+        Self { seed, shape, issuer }
     }
 
     /// Returns the generated network definition.
     pub fn network(&self) -> &Network {
-        &self.network
-    }
-
-    fn network_id(&self) -> NetworkId {
-        self.network.id()
+        &self.issuer.network
     }
 
     /// Returns the bank's key certificate and first bulletin (signed heartbeat), encoded.
-    ///
-    /// # Errors
-    /// Fails if a generated record is invalid.
-    pub fn bank_items(&self) -> Result<[Vec<u8>; 2]> {
-        let root = &secret(self.seed, u64::MAX);
-        let certificate = Certificate {
-            version: VERSION,
-            bank: BANK,
-            number: 1,
-            key: self.online.public(),
-            roles: ROLE_ISSUE | ROLE_SETTLE,
-            honours: List::default(),
-        };
-        let bulletin = Bulletin {
-            version: VERSION,
-            bank: BANK,
-            certificate: 1,
-            epoch: 1,
-            time: START,
-            freezes: 0,
-            freezes_digest: freezes_digest(&self.network_id(), Vec::new()),
-            journal_head: Hash([1; 32]),
-        };
-        let certificate = sign(&self.network_id(), certificate, root)?.into_inner();
-        let bulletin = sign(&self.network_id(), bulletin, &self.online)?.into_inner();
-        Ok([Item::Certificate(certificate).encode(), Item::Bulletin(bulletin).encode()])
+    pub fn bank_items(&self) -> [Vec<u8>; 2] {
+        [self.issuer.certificate(), self.issuer.bulletin(1, START)]
     }
 
     /// Generates the initial records of the authors in `numbers`, using every core.
@@ -174,7 +132,7 @@ impl Signer {
         let mut items = Vec::new();
         let serials = if self.shape.enrolled { 0..=1 } else { 1..=1 };
         for serial in serials {
-            items.push(self.grant(&writer, serial)?);
+            items.push(self.grant(&writer, serial));
         }
         for _ in 0..self.shape.entries {
             let time = writer.time + 60;
@@ -183,37 +141,19 @@ impl Signer {
         Ok((writer, items))
     }
 
-    fn grant(&self, writer: &Writer, serial: u16) -> Result<(Piece, VerifiedItem)> {
-        let mut rng = SeededRng::with_stream(self.seed ^ 1, writer.number);
-        let enrolment = serial == 0;
-        let limit = amount(if enrolment { 0 } else { LIMIT_MINOR })?;
-        let record = Grant {
-            version: VERSION,
-            author: writer.id,
-            certificate: 1,
-            epoch: 1,
-            author_sealing: SealingKey(rng.array()),
+    fn grant(&self, writer: &Writer, serial: u16) -> (Piece, VerifiedItem) {
+        let sealing = SealingKey(SeededRng::with_stream(self.seed ^ 1, writer.number).array());
+        let limit = if serial == 0 { 0 } else { LIMIT_MINOR };
+        let signed = self.issuer.sign_grant(Grant {
             bank_sealing: SealingKey([4; 32]),
-            serial: Serial(serial),
-            currency: self.currency,
-            flags: 0,
-            limit,
-            cap: limit,
-            guarantee: Amount::ZERO,
             not_before: writer.time,
             expiry: u32::MAX,
             claim_until: u32::MAX,
-            first_sequence: 0,
             carry_to: 63,
-            unsettled_max: 10,
-            penalty_percent: 10,
-            penalty_floor_percent: 30,
-            policy: None,
-            display_name: None,
-        };
-        let signed = sign(&self.network_id(), record, &self.online)?;
+            ..self.issuer.grant(writer.id, sealing, serial, limit)
+        });
         let item = Item::Grant((*signed).clone());
-        Ok((piece(&item, writer.time), VerifiedItem::Grant(signed)))
+        (piece(&item, writer.time), VerifiedItem::Grant(signed))
     }
 
     /// Signs the author's next payment, with timestamp `time`.
@@ -236,12 +176,12 @@ impl Signer {
             position,
             time,
             serial: Serial(1),
-            amount: amount(minor)?,
-            spent_total: amount(writer.spent + minor)?,
-            body_hash: body_hash(&self.network_id(), &body),
+            amount: amount(minor),
+            spent_total: amount(writer.spent + minor),
+            body_hash: body_hash(&self.issuer.id(), &body),
         };
         let key = secret(self.seed, writer.number);
-        let entry = Entry::sign(&self.network_id(), header, body, &key)?;
+        let entry = Entry::sign(&self.issuer.id(), header, body, &key)?;
         writer.last = Some((sequence, entry.id()));
         writer.spent += minor;
         writer.time = time;
@@ -254,22 +194,10 @@ fn piece(item: &Item, time: u32) -> Piece {
     Piece { time, bytes: item.encode() }
 }
 
-fn amount(minor: u64) -> Result<Amount> {
-    Ok(Amount::new(minor)?)
+fn key_seed(seed: u64, number: u64) -> [u8; 32] {
+    SeededRng::with_stream(seed ^ 3, number).bytes()
 }
 
 fn secret(seed: u64, number: u64) -> SecretKey {
-    SecretKey::from_seed(&SeededRng::with_stream(seed ^ 3, number).bytes())
-}
-
-fn network(root: &SecretKey) -> Result<Network> {
-    let bank = Bank { number: BANK, root: root.public(), name: Text::new("Bank")? };
-    let definition = Definition {
-        version: VERSION,
-        name: Text::new("Bench")?,
-        start: START,
-        epoch_seconds: 3_600,
-        banks: List::new(vec![bank])?,
-    };
-    Ok(Network::new(definition)?)
+    SecretKey::from_seed(&key_seed(seed, number))
 }

@@ -176,7 +176,7 @@ fn nodes(authors: usize) -> ([Node; 2], [usize; 2]) {
     let mut pair = Pair::new(&world);
     let difference = pair.differ(Mix::Mixed, Placement::Scattered, authors, &mut rng).unwrap();
     let mut base = Node::new(world.signer.network());
-    for item in world.signer.bank_items().unwrap() {
+    for item in world.signer.bank_items() {
         assert!(base.apply_item(&item));
     }
     for writer in &world.writers {

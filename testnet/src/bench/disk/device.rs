@@ -2,7 +2,7 @@
 //! but on a single thread.
 
 use crate::bench::measure::thread_ns;
-use crate::bench::signer::{START, Signer};
+use crate::bench::signer::Signer;
 use crate::heap::PeakAlloc;
 use anyhow::{Context, Result, ensure};
 use hundi_node::daemon::{Overlay, open_engine};
@@ -10,6 +10,7 @@ use hundi_node::engine::ask;
 use hundi_node::engine::output::Published;
 use hundi_node::engine::{Answer, Command, Config, Engine, Input, Output};
 use hundi_node::store::{IndexState, Store, StoreOptions, StoreStats};
+use hundi_people::START;
 use rustix::time::{ClockId, clock_gettime};
 use std::path::Path;
 use std::sync::Arc;
