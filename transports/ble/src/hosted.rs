@@ -2,7 +2,7 @@
 //! Android app.
 //!
 //! The host reports radio events and executes commands, both as frames that pass through a
-//! [`Host`]. This driver makes every decision. `docs/protocol/ble.md` has the frame table.
+//! [`Host`]. This driver makes every decision. `hosted/frame.rs` defines the frames.
 
 use std::io;
 

@@ -1,5 +1,9 @@
 //! Frames between driver and host: kind `u8`, connection `u64`, address `u64` and number `u32`, all
 //! big endian, then bytes.
+//!
+//! The host chooses connection numbers and never reuses them. It answers `Send` with `Sent`,
+//! `Disconnect` with `Disconnected`, and `Cancel` with `ConnectFailed` unless it has already
+//! answered that attempt. `Off` means that all its activity has ended.
 
 use hundi_transports::ble::advertisement::{self, Sighting};
 use hundi_transports::ble::contacts::Address;
