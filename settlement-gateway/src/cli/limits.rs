@@ -23,8 +23,8 @@ pub(crate) struct LimitArgs {
     /// Sealing (encryption) key, as printed by `hundi id`. Required for a new device.
     #[arg(long, requires = "account")]
     sealing: Option<String>,
-    /// Show the account's name to payers and payees, for shops and customers who opt in. Each
-    /// signed copy of the name is valid for ten days.
+    /// Show the account's name to payers and payees, for shops and customers who opt in.
+    /// Devices that have received it can keep it.
     #[arg(long, requires = "limit", num_args = 0..=1, default_missing_value = "true", value_name = "true|false")]
     show_name: Option<bool>,
     #[command(flatten)]
