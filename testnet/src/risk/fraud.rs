@@ -1,7 +1,7 @@
 //! Experiment: measures the gateway's fraud rules on labelled synthetic payments.
 //!
 //! It calls the rules as the gateway's backtest does: every payment goes through, and is judged on
-//! the history before it. `docs/internals/simulator.md` defines the population and the rates.
+//! the history before it. `docs/benchmarks/limits.md` defines the population and the rates.
 
 mod population;
 mod tuning;

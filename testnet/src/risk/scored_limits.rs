@@ -3,7 +3,7 @@
 //!
 //! It uses the real bank, including limit renewals and the rules for paying double spends, and
 //! signs every payment. The people and their phones are synthetic; see
-//! `docs/internals/simulator.md` for what the results can show.
+//! `docs/benchmarks/limits.md` for what the results can show.
 
 use crate::town::process::check_interrupted;
 use crate::town::report::{Report, Table};
