@@ -318,6 +318,20 @@ pub fn requests(
     Ok(found)
 }
 
+/// Lists an account's incoming or outgoing requests to pay that are unanswered and unexpired.
+pub fn open_requests(
+    db: &dyn Database,
+    account: &CustomerId,
+    is_incoming: bool,
+    now: u64,
+) -> Result<Vec<Request>, StoreError> {
+    const TO: &str = "SELECT id, payee, payer, amount, currency, memo, made, expires, state FROM money_request \
+         WHERE payer = $1 AND state = 'open' AND expires > $2 ORDER BY made DESC";
+    const OF: &str = "SELECT id, payee, payer, amount, currency, memo, made, expires, state FROM money_request \
+         WHERE payee = $1 AND state = 'open' AND expires > $2 ORDER BY made DESC";
+    select_all(db, &(if is_incoming { TO } else { OF }, vec![account.0.into(), now.into()]), read)
+}
+
 /// Sets the state of an unpaid request to pay, and queues a feed event if the state changed.
 pub fn set_request_state(
     db: &dyn Database,
