@@ -182,11 +182,7 @@ pub async fn build_payload(
         decimals: decimals(currency),
     };
     if kind == "request.created" {
-        let request = requests::list_payable(app, account)
-            .await?
-            .requests
-            .into_iter()
-            .find(|it| it.id == event.id);
+        let request = requests::find_payable(app, account, &event.id).await?;
         return Ok(request.map(|it| note("asked", Some(it.name), it.amount_minor)));
     }
     if kind == "cash.in" || kind.starts_with("clearing") {

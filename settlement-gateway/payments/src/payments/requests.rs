@@ -21,7 +21,6 @@ use hundi_gateway_service::paging::cut_or_not_found;
 use hundi_gateway_service::posting::transfer::{ScreeningOptions, Target, Transfer, posting_error};
 use hundi_gateway_service::posting::{kill_switches, lookup, references};
 use hundi_gateway_service::{Service, parse};
-use hundi_gateway_storage::db::Database;
 use hundi_gateway_storage::db::deadlines::{self, Deadline, Subject};
 use hundi_gateway_storage::db::feed::Notice;
 use hundi_gateway_storage::db::payments::{self, Request as StoredRequest};
@@ -73,7 +72,8 @@ pub fn admin_commands() -> Vec<command::Command> {
 /// Default and maximum lifetime of a payment request, in seconds.
 const EXPIRES_DEFAULT: u64 = 7 * 24 * 3_600;
 const EXPIRES_MAX: u64 = 366 * 24 * 3_600;
-/// Maximum number of requests per account and direction in an unpaginated response.
+/// An unpaginated response has this many of the newest requests per account and direction, and all
+/// older ones that are open.
 const REQUESTS_MAX: u64 = 100;
 
 /// Returns the expiry time of a request created at `now`, applying the default and maximum
@@ -173,10 +173,15 @@ enum ListedRequest {
 async fn list(Call { app, by: me, .. }: Call, window: Pagination) -> Result<Requests, Problem> {
     let limit = if window.is_all() { REQUESTS_MAX } else { i64::MAX as u64 };
     let own: Vec<CustomerId> = me.accounts.iter().map(|(customer, _)| *customer).collect();
-    let found = app.with_db(move |db| {
+    let found = app.with_db_at(move |db, now| {
         let mut found = Vec::new();
         for account in &own {
             found.extend(payments::requests(db, account, limit)?);
+            if limit == REQUESTS_MAX {
+                for is_incoming in [true, false] {
+                    found.extend(payments::open_requests(db, account, is_incoming, now)?);
+                }
+            }
         }
         Ok(found)
     });
@@ -190,7 +195,7 @@ async fn list(Call { app, by: me, .. }: Call, window: Pagination) -> Result<Requ
         found.extend(shares.map(|it| (it.at, it.id.clone(), ListedRequest::Share(it))));
     }
     found.sort_by_cached_key(|(made, id, _)| (Reverse(*made), id.clone()));
-    // A request between two of the customer's own accounts was loaded for each account: keep one.
+    // A request may be both new and open, or be between two of the customer's own accounts.
     found.dedup_by(|one, other| one.1 == other.1);
     let (found, next) = cut_or_not_found(window, found, |(_, id, _)| id.clone())?;
     let mut requests = Vec::with_capacity(found.len());
@@ -231,17 +236,30 @@ pub(super) fn no_request() -> Problem {
 
 /// Lists the incoming requests that an account can still pay, newest first.
 pub async fn list_payable(app: &Service, account: CustomerId) -> Result<Requests, Problem> {
-    let found = move |db: &dyn Database| payments::requests(db, &account, REQUESTS_MAX);
+    let open = app.with_db_at(move |db, now| payments::open_requests(db, &account, true, now));
+    let open = open.await?;
     let mut requests = split_bills::open_shares(app, account).await?;
-    for request in app.with_db(found).await? {
-        if request.payer == account && request.state == "open" && request.expires > app.clock.now()
-        {
-            requests.push(render_for_side(app, request, true).await?);
-        }
+    for request in open {
+        requests.push(render_for_side(app, request, true).await?);
     }
     requests.retain(|it| it.state == MoneyRequestState::Open);
     requests.sort_by_key(|it| Reverse(it.at));
     Ok(Requests { requests, next: None })
+}
+
+/// Finds one request of [`list_payable`].
+pub async fn find_payable(
+    app: &Service,
+    account: CustomerId,
+    id: &str,
+) -> Result<Option<Request>, Problem> {
+    let PaymentId(number) = parse(id, "request")?;
+    let found = match app.with_db(move |db| payments::request(db, &number)).await? {
+        Some(it) if it.payer == account => Some(render_for_side(app, it, true).await?),
+        Some(_) => None,
+        None => split_bills::open_shares(app, account).await?.into_iter().find(|it| it.id == id),
+    };
+    Ok(found.filter(|it| it.state == MoneyRequestState::Open))
 }
 
 async fn render(app: &Service, me: &Customer, request: StoredRequest) -> Result<Request, Problem> {

@@ -51,10 +51,6 @@ pub fn commands() -> Vec<Command> {
     ]
 }
 
-/// When listing an account's shares of split bills, at most this many are read from the journal,
-/// and as many again from the database.
-const LISTED_MAX: usize = 100;
-
 fn missing() -> Problem {
     Problem::not_found("there is no such bill").with_code(ErrorCode::NoHold)
 }
@@ -310,15 +306,10 @@ pub(crate) async fn open_shares(
                 .filter(|(_, it)| it.account == account)
                 .map(|(index, _)| terms.funding(index))
         });
-        shares.take(LISTED_MAX).collect::<BTreeSet<_>>()
+        shares.collect::<BTreeSet<_>>()
     });
     let (mut shares, mut requests) = (shares.await?, Vec::new());
-    shares.extend(
-        app.with_db(move |db| db::holds::requested_shares(db, &account))
-            .await?
-            .into_iter()
-            .take(LISTED_MAX),
-    );
+    shares.extend(app.with_db(move |db| db::holds::requested_shares(db, &account)).await?);
     for (pot, number) in shares.iter().filter_map(EscrowId::of_share) {
         let is_requested = |hold: &Hold| {
             hold.end.is_none()

@@ -2,7 +2,8 @@
 
 use super::customer;
 use crate::client::Api;
-use crate::gateway::{Setup, audited, balance};
+use crate::devices::ask_by;
+use crate::gateway::{Setup, advance, audited, balance, device};
 use serde_json::{Value, json};
 use std::thread;
 
@@ -55,7 +56,7 @@ fn expired_payment_request_cannot_be_paid() {
             ravi.move_by(key, "/v1/requests", &body).1
         };
         let (long, short) = (ask("a", 3_600), ask("b", 60));
-        crate::gateway::advance(bank, 60);
+        advance(bank, 60);
         assert_eq!(long["expires"].as_u64().unwrap() - long["at"].as_u64().unwrap(), 3_600);
         let state = |all: &Value, request: &Value| {
             let all = all["requests"].as_array().unwrap();
@@ -75,6 +76,35 @@ fn expired_payment_request_cannot_be_paid() {
         assert_eq!(answer(&asha, &long, ACCEPT).0, 200);
         assert_eq!(balance(bank, &to), 700);
         audited(bank);
+    });
+}
+
+#[test]
+fn newer_requests_never_hide_an_open_one() {
+    Setup::default().run(|bank, people| {
+        let (asha, from) = customer(bank, &people, "Asha", "+91 98765 43210", 1_000);
+        let (ravi, _) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
+        let phone = device(bank, 1);
+        bank.grant(&from, &phone, 100);
+        let ask = |key: u32, expires: u64| {
+            let body = json!({ "from": from, "amount_minor": 7, "expires_s": expires });
+            let (status, mut request) = ravi.move_by(&key.to_string(), "/v1/requests", &body);
+            assert_eq!(status, 200, "{request}");
+            // This also refills the rate limits.
+            advance(bank, 6);
+            request["id"].take()
+        };
+        let open = ask(0, 86_400);
+        let expired = Vec::from_iter((1..=101).map(|key| ask(key, 1)));
+        let ids = |all: &Value| {
+            Vec::from_iter(all["requests"].as_array().unwrap().iter().map(|it| it["id"].clone()))
+        };
+        let listed = Vec::from_iter(expired[1..].iter().rev().chain([&open]).cloned());
+        for who in [&asha, &ravi] {
+            let all = who.read("/v1/requests");
+            assert_eq!((&ids(&all), &all["next"]), (&listed, &Value::Null));
+        }
+        assert_eq!(ids(&ask_by(&people, &phone, "/v1/account/requests", None).1), [open]);
     });
 }
 
