@@ -23,7 +23,6 @@ pub(crate) enum Command {
     Invite(Option<(Session, LinkKey)>),
     Approach { session: Session, within_ms: u64 },
     Pay { session: Session, first: Vec<u8>, within_ms: u64 },
-    StopPaying,
     Close { link: LinkId },
     Stop,
 }
@@ -127,14 +126,6 @@ impl Handle {
         within_ms: u64,
     ) -> Result<(), AskError> {
         self.send_command(Command::Pay { session, first, within_ms }).await
-    }
-
-    /// Stops searching for the payee. The payment may already have been delivered.
-    ///
-    /// # Errors
-    /// Returns [`AskError`] if the transport has stopped.
-    pub async fn stop_paying(&self) -> Result<(), AskError> {
-        self.send_command(Command::StopPaying).await
     }
 
     /// Queues a message on a link, waiting while its send queue is full. Success does not imply

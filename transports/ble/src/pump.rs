@@ -181,7 +181,6 @@ impl Pump {
             Command::Pay { session, first, within_ms } => {
                 Input::Pay { session, first, until_ms: now_ms.saturating_add(within_ms) }
             }
-            Command::StopPaying => Input::StopPaying,
             Command::Close { link } => {
                 self.drain(now_ms, link);
                 Input::Close(link)

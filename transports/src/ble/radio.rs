@@ -243,7 +243,6 @@ impl Radio {
             Input::Pay { session, first, until_ms } => {
                 self.begin_search(now_ms, Search::new(session, Some(first), until_ms));
             }
-            Input::StopPaying => self.search = None,
             Input::Pause(link) | Input::Resume(link) => {
                 let paused = matches!(input, Input::Pause(_));
                 if let Some(connection) = self.connection_for_link(link) {

@@ -58,12 +58,13 @@ fn new_payment_is_never_sent_to_previous_payee() {
 }
 
 #[test]
-fn stopping_payment_cancels_pending_connection_attempt() {
+fn timed_out_payment_cancels_pending_connection_attempt() {
     let mut radio = connecting(true);
     let _ = radio.handle(1, pay(1));
     assert_eq!(radio.obsolete_attempt(), None);
-    let _ = radio.handle(2, Input::StopPaying);
-    assert_eq!(radio.obsolete_attempt(), Some(FIRST));
+    let outputs = radio.handle(30_000, Input::Time);
+    assert!(outputs.contains(&Output::NoAnswer));
+    assert_eq!((radio.searched_session(), radio.obsolete_attempt()), (None, Some(FIRST)));
 }
 
 #[test]

@@ -282,7 +282,6 @@ proptest! {
                 simulator.handle(at, Input::Resume(*link));
             }
             simulator.handle(at, Input::Powered(false));
-            simulator.handle(at, Input::StopPaying);
         }
         let until_ms = simulator.now_ms + 60_000;
         simulator.advance(until_ms);

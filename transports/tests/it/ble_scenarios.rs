@@ -184,7 +184,7 @@ fn payer_finds_payee_despite_existing_mesh_link() {
         let seen = history(&mut simulator, payee, 7_000);
         let found = |event: &Output| matches!(event, Output::First { .. });
         assert_eq!(seen.iter().filter(|event| found(event)).count(), 1, "{seen:?}");
-        simulator.handle(payer, Input::StopPaying);
+        simulator.handle(payer, Input::Time);
         assert!(simulator.advertised(payer).is_some(), "it takes part again");
     }
 }

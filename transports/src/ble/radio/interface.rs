@@ -153,8 +153,6 @@ pub enum Input {
         /// Time at which the search ends with [`Output::NoAnswer`].
         until_ms: u64,
     },
-    /// Cancels the search for a payee.
-    StopPaying,
     /// Stops delivering a link's messages, which applies back-pressure to the peer.
     Pause(LinkId),
     /// Resumes delivering a paused link's messages.
