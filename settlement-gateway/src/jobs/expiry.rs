@@ -1,5 +1,6 @@
 //! Background job that emits `*.expired` feed events for payment requests, split bills, vouchers,
 //! approvals and invitations to supervise spending. The objects themselves expire without this job.
+//! It also erases the names in invitations to enrol that have ended unused.
 
 use hundi_gateway_payments::mandates::approvals;
 use hundi_gateway_payments::payments::requests;
@@ -8,6 +9,7 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::idempotency::replay;
 use hundi_gateway_service::jobs::Job;
 use hundi_gateway_service::posting::{holds, lookup};
+use hundi_gateway_service::safety::erasure;
 use hundi_gateway_storage::db::deadlines::{self, Deadline, Subject};
 use hundi_gateway_storage::db::feed::Notice;
 use hundi_gateway_storage::db::mandates::{self, Kind};
@@ -20,16 +22,25 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+const ERASE_EVERY_SECONDS: u64 = 3_600;
 
 pub(super) fn job() -> Job {
     Job::with_state(
         "expiry_events",
         POLL_INTERVAL,
-        |_| false,
-        |app, is_backfilled| {
+        |_| (false, 0_u64),
+        |app, (is_backfilled, erased_at)| {
             Box::pin(async move {
                 *is_backfilled = *is_backfilled || backfill(app).await.is_ok();
-                poll(app).await
+                // Cap the time at the ledger's deadline clock, which ignores forward jumps of the
+                // system clock: neither an expiry event nor an erasure can be retracted.
+                let now = holds::bank_time(app).await?.min(app.clock.now());
+                let polled = poll(app, now).await;
+                if now.abs_diff(*erased_at) >= ERASE_EVERY_SECONDS {
+                    erasure::erase_invitees(app, now).await?;
+                    *erased_at = now;
+                }
+                polled
             })
         },
     )
@@ -49,10 +60,8 @@ async fn backfill(app: &Service) -> Result<(), Problem> {
     .await
 }
 
-async fn poll(app: &Service) -> Result<(), Problem> {
-    // Cap the time at the ledger's deadline clock, which ignores forward jumps of the system clock:
-    // an expiry event cannot be retracted.
-    let (now, mut after) = (holds::bank_time(app).await?.min(app.clock.now()), None);
+async fn poll(app: &Service, now: u64) -> Result<(), Problem> {
+    let mut after = None;
     // One object's failure must not hold back the others.
     let mut result = Ok(());
     loop {

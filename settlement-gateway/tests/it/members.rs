@@ -7,7 +7,7 @@ use crate::desk::again::register;
 use crate::desk::newcomers::join;
 use crate::desk::{agree, deed, member};
 use crate::events::text;
-use crate::gateway::{Setup, audited, init, open};
+use crate::gateway::{DAY, Setup, advance, audited, init, open, until};
 use data_encoding::BASE32_NOPAD;
 use hundi_ledger::join::JoiningDevice;
 use hundi_node::home::Home;
@@ -208,6 +208,31 @@ fn withdrawal_never_ends_a_namesakes_invitation() {
         }
         let last = json!({ "name": "Lakshmi", "id": invited[3]["id"] });
         bank.ok("/v1/invitations/withdraw", &last);
+    });
+}
+
+#[test]
+fn unused_invitation_loses_its_name_after_90_days() {
+    at_a_directory(|_, bank, _| {
+        let meera = member(bank, "meera", "support");
+        bank.ok(
+            "/v1/invitations",
+            &json!({ "account": bank.open_account("Usha"), "limit_minor": 0 }),
+        );
+        for name in ["Kavita", "Zarina"] {
+            deed(&meera, "/v1/invitations", json!({ "name": name, "limit_minor": 0 }), name);
+        }
+        deed(&meera, "/v1/invitations/withdraw", json!({ "name": "kavita" }), "Kavita has left");
+        let names = |shown: &Value| {
+            let shown = shown.to_string().to_lowercase();
+            ["kavita", "zarina", "usha"].map(|it| shown.contains(it))
+        };
+        // The withdrawn invitation has ended two days before the others.
+        for (days, left) in [(89, [true; 3]), (2, [false, true, true]), (2, [false, false, true])] {
+            advance(bank, days * DAY);
+            until(bank, "/v1/invitations", |it| names(it) == left);
+            assert_eq!(names(&bank.read("/v1/change-requests"))[..2], left[..2]);
+        }
     });
 }
 

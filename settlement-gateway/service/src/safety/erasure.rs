@@ -71,6 +71,14 @@ pub async fn erase_accounts(app: &Service, accounts: Vec<CustomerId>) -> Result<
     Ok(())
 }
 
+/// Erases the names of those whose invitations have ended unused long before `now`.
+pub async fn erase_invitees(app: &Service, now: u64) -> Result<(), Problem> {
+    if app.with_db(move |db| erase::erase_invitees(db, now)).await? {
+        purge(app).await;
+    }
+    Ok(())
+}
+
 /// Retries removing deleted rows from the database's files, if a reader such as a backup blocked
 /// that, or a crash may have interrupted it.
 pub(crate) async fn purge_if_due(app: &Service) {

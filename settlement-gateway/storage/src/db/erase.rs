@@ -8,8 +8,8 @@ use super::delegate_keys::KEYS;
 use super::rails::PLUGIN_LOG;
 use super::rows::{SqlStatement, Value, select_all};
 use super::{
-    Database, cards, complaints, customer_details, devices, holders, logins, mandates, notes,
-    orders, payments,
+    Database, cards, complaints, customer_details, devices, holders, invitations, logins, mandates,
+    notes, orders, payments,
 };
 use crate::journal::{AccountRow, StoreError};
 use hundi_gateway_types::base::house::House;
@@ -28,6 +28,8 @@ const BY_ACCOUNT: [&str; 3] = [
     "UPDATE money_request SET memo = '' WHERE payee = $1 OR payer = $1",
 ];
 const INVITATION: &str = "UPDATE invitation SET name = $1 WHERE id = $2";
+/// How long staff see whom an unused invitation was for, in seconds from its expiry or withdrawal.
+const INVITEE_SECONDS: u64 = 90 * 86_400;
 
 /// An account to erase, with its devices and payment references from the journal.
 #[derive(Debug)]
@@ -132,6 +134,21 @@ pub fn erase(db: &dyn Database, all: &[ErasureTarget], now: u64) -> Result<(), S
         DUE.forget(db, &account.0)?;
     }
     Ok(())
+}
+
+/// Erases the names of invitees who never joined, whom [`erase`] cannot reach because they have no
+/// account. Returns whether there were any.
+pub fn erase_invitees(db: &dyn Database, now: u64) -> Result<bool, StoreError> {
+    let unused = invitations::unused(db, now.saturating_sub(INVITEE_SECONDS), audit_log::REDACTED)?;
+    if unused.is_empty() {
+        return Ok(false);
+    }
+    // The invitations come last, so that an interrupted run is repeated.
+    audit_log::redact_invitees(db, &unused)?;
+    for it in unused {
+        db.change(&[(INVITATION, vec![audit_log::REDACTED.into(), it.id.0.into()])])?;
+    }
+    Ok(true)
 }
 
 /// Erases an account's invitation names, device labels, memos, contacts, shop verification and

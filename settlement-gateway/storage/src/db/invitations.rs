@@ -154,6 +154,18 @@ pub fn page(
     select_all(db, &(query, vec![expires.into(), id.into(), limit.into()]), Invitation::read)
 }
 
+const UNUSED: &str = "SELECT id, name, currency, limit_minor, fund_minor, shows_name, expires, account, author, sealing, \
+     digits, joined, confirmed FROM invitation WHERE expires < $1 AND author IS NULL AND account IS NULL AND name <> $2";
+
+/// Lists the invitations that ended before `time` without an account, except those named `except`.
+pub(super) fn unused(
+    db: &dyn Database,
+    time: u64,
+    except: &str,
+) -> Result<Vec<Invitation>, StoreError> {
+    select_all(db, &(UNUSED, vec![time.into(), except.into()]), Invitation::read)
+}
+
 const GUEST: &str = "SELECT confirmed FROM invitation WHERE author = $1";
 
 /// Whether a device enrolled by invitation and staff have not yet checked its verification code.

@@ -2,7 +2,7 @@
 //! enumerations, and who did what. All other text is removed, so a new field is erased by default.
 
 use crate::db::change_requests::{self, ChangeRequest, ChangeRequestFilter};
-use crate::db::{Database, complaints, customer_details, notes};
+use crate::db::{Database, INVITATION_SECONDS, Invitation, complaints, customer_details, notes};
 use crate::journal::StoreError;
 use hundi_gateway_types::dto::change_requests::State;
 use hundi_journal::account::CustomerId;
@@ -11,7 +11,7 @@ use serde_json::Value;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-const REDACTED: &str = "(erased)";
+pub(super) const REDACTED: &str = "(erased)";
 
 /// Fields that identify a person.
 const IDENTIFYING: [&str; 11] = [
@@ -154,6 +154,41 @@ fn invitations(
         invited.iter().any(|it| *expiry == it.expires && response["name"] == *it.name)
     });
     Ok(found)
+}
+
+/// Redacts the entries that issued, withdrew or listed these unused invitations.
+pub(super) fn redact_invitees(db: &dyn Database, unused: &[Invitation]) -> Result<(), StoreError> {
+    /// The longest time between a withdrawal and its entry's outcome, in seconds.
+    const LAG_SECONDS: u64 = 60;
+    let is_unused = |shown: &Value| {
+        let mut namesakes = unused.iter().filter(|it| shown["name"] == *it.name);
+        shown["account"].is_null()
+            && namesakes.any(|it| match (shown["id"].as_str(), shown["expires"].as_u64()) {
+                (Some(id), _) => id == Hash(it.id.0).to_string(),
+                // Responses that 0.2.0 stored have no ID, and a withdrawal brings the expiry forward.
+                (None, Some(at)) => (it.expires..=it.expires + INVITATION_SECONDS).contains(&at),
+                (None, None) => false,
+            })
+    };
+    for stored in mentioning(db, "/v1/invitations")? {
+        let mut request = stored.clone();
+        // A withdrawal names its invitee as staff typed it, and sets the expiry to its own time.
+        let has_withdrawn = request.path == "/v1/invitations/withdraw"
+            && unused.iter().any(|it| it.expires.abs_diff(request.decided) <= LAG_SECONDS);
+        if has_withdrawn || is_unused(&parse(&request.answer)) {
+            redact_own(&mut request);
+        }
+        edit(&mut request.answer, |answer| {
+            let listed = answer.get_mut("invitations").and_then(Value::as_array_mut);
+            for shown in listed.into_iter().flatten().filter(|it| is_unused(it)) {
+                drop_text("", shown);
+            }
+        });
+        if request != stored {
+            change_requests::rewrite(db, request)?;
+        }
+    }
+    Ok(())
 }
 
 fn parse(json: &str) -> Value {
