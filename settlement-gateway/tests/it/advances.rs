@@ -41,7 +41,7 @@ pub fn consent(people: &Api, shop: &Person, minor: u64) -> Answer {
 }
 
 /// Opens a shop with an agreed advance.
-fn borrower(bank: &Api, people: &Api, minor: u64) -> (Person, String) {
+pub fn borrower(bank: &Api, people: &Api, minor: u64) -> (Person, String) {
     let (phone, account) = shop(bank, 1);
     provision(bank, 2 * minor);
     assert_eq!(set(bank, &phone, json!({ "ceiling_minor": minor, "advance_minor": minor })).0, 200);
@@ -60,7 +60,7 @@ fn reserves(bank: &Api, shop: &Person) -> u64 {
 }
 
 /// Returns an account's own money and its debt, as staff see them.
-fn money(bank: &Api, account: &str) -> [u64; 2] {
+pub fn money(bank: &Api, account: &str) -> [u64; 2] {
     let shown = bank.read(&format!("/v1/accounts/{account}"));
     let minor = |field: &str| shown[field].as_u64().unwrap();
     [minor("balance_minor") + minor("reserved_minor"), minor("owes_minor")]

@@ -16,7 +16,7 @@ use std::time::Instant;
 
 const NAME: &str = "Wages, January 2027";
 
-fn employer(bank: &Api, rupees: u64) -> String {
+pub fn employer(bank: &Api, rupees: u64) -> String {
     let opened = bank.ok("/v1/accounts", &json!({ "name": "Dairy", "currency": "INR" }));
     let account = text(&opened["account"]).to_owned();
     bank.ok(&format!("/v1/accounts/{account}/fund"), &json!({ "amount_minor": rupees * 100 }));
@@ -41,18 +41,18 @@ fn pay(dir: &Path, from: &str, csv: &str, flags: &[&str], expected: [u64; 4]) ->
     report
 }
 
-fn check(api: &Api, from: &str, csv: &str) -> Value {
+pub fn check(api: &Api, from: &str, csv: &str) -> Value {
     let file = BASE64.encode(csv.as_bytes());
     api.ok("/v1/payouts", &json!({ "account": from, "name": NAME, "file": file }))
 }
 
 /// Returns the path and body that approve a draft.
-fn approval(draft: &Value) -> (String, Value) {
+pub fn approval(draft: &Value) -> (String, Value) {
     let body = json!({ "account": draft["account"], "amount_minor": draft["due"]["amount_minor"] });
     (format!("/v1/payouts/{}/pay", text(&draft["id"])), body)
 }
 
-fn finished(bank: &Api, draft: &Value) -> Value {
+pub fn finished(bank: &Api, draft: &Value) -> Value {
     until(bank, &format!("/v1/payouts/{}", text(&draft["id"])), |it| it["status"] == "done")
 }
 

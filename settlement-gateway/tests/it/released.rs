@@ -1,6 +1,8 @@
 //! Compatibility with bank data from earlier releases. Every kind of escrow hold still pays out,
 //! from a data directory or a backup, and the state of later journal formats is preserved.
 
+mod copies;
+
 use crate::client::Api;
 use crate::command_line::{command, json, lose_stores};
 use crate::desk::{agree, deed, member};
@@ -22,11 +24,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Returns the release fixture directories that include escrow holds.
-fn releases() -> Vec<PathBuf> {
+/// Returns the release fixture directories that include `file`.
+fn releases(file: &str) -> Vec<PathBuf> {
     let all = fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../testnet/released")).unwrap();
     let all: Vec<_> =
-        all.map(|it| it.unwrap().path()).filter(|it| it.join("holds.json").exists()).collect();
+        all.map(|it| it.unwrap().path()).filter(|it| it.join(file).exists()).collect();
     assert!(!all.is_empty());
     all
 }
@@ -46,10 +48,15 @@ fn stored(release: &Path) -> Value {
     serde_json::from_slice(&fs::read(release.join("holds.json")).unwrap()).unwrap()
 }
 
-/// Runs `test` against a stored bank, which starts stopped, with the clock set to `time`.
-fn run_stopped(time: i64, dir: &Path, test: impl FnOnce(&Running, Api)) {
+fn clock_at(time: i64) -> Clock {
     let clock = Clock::movable();
     clock.offset().unwrap().set_skew(time - clock.now().cast_signed());
+    clock
+}
+
+/// Runs `test` against a stored bank, which starts stopped, with the clock set to `time`.
+fn run_stopped(time: i64, dir: &Path, test: impl FnOnce(&Running, Api)) {
+    let clock = clock_at(time);
     keep_in_directory();
     Setup { desk: BackOffice::default(), compat: Some("payapp"), clock, ..Setup::default() }
         .run_in(&Home::open(dir).unwrap(), Box::new(test));
@@ -109,7 +116,7 @@ fn every_hold_pays(release: &Path, dir: &Path) {
 #[test]
 #[ignore = "quick: needs xz"]
 fn holds_in_old_release_data_directory_still_pay_out() {
-    for release in releases() {
+    for release in releases("holds.json") {
         let unpacked = unpack(&release);
         every_hold_pays(&release, &unpacked.path().join("bank"));
     }
@@ -118,7 +125,7 @@ fn holds_in_old_release_data_directory_still_pay_out() {
 #[test]
 #[ignore = "quick: needs xz"]
 fn holds_in_old_release_backup_still_pay_out() {
-    for release in releases() {
+    for release in releases("holds.json") {
         let unpacked = unpack(&release);
         let [dir, backup] = ["bank", "backup"].map(|it| unpacked.path().join(it));
         lose_stores(&dir);
@@ -134,7 +141,7 @@ fn holds_in_old_release_backup_still_pay_out() {
 /// Returns the fixture of the last release with journal format 1, which kept the terms of holds in
 /// the customer database.
 fn format_1() -> PathBuf {
-    releases().into_iter().find(|it| it.ends_with("2026-12-27")).unwrap()
+    releases("holds.json").into_iter().find(|it| it.ends_with("2026-12-27")).unwrap()
 }
 
 #[test]
