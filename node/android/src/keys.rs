@@ -77,6 +77,7 @@ mod tests {
     use hundi_node::store::{Store, StoreOptions, Write};
     use std::fs;
     use std::path::Path;
+    use std::process::Command;
     use std::sync::Arc;
 
     #[test]
@@ -137,6 +138,47 @@ mod tests {
 
             let other = home.encrypted(Arc::new(DataKey::new(&[2; 32]).unwrap())).unwrap();
             assert!(open(&other).values(b"state").is_err() && other.read_membership().is_err());
+        }
+    }
+
+    /// With `KEEP=DIR`, this first records the fixture of a new release.
+    #[test]
+    #[ignore = "quick: needs xz"]
+    fn encrypted_store_of_earlier_releases_opens() {
+        const ARCHIVE: &str = "android.tar.xz";
+        let key: Arc<dyn Cipher> = Arc::new(DataKey::new(&[1; 32]).unwrap());
+        let open = |parent: &Path| {
+            let home =
+                Home::create(&parent.join("wallet")).unwrap().encrypted(key.clone()).unwrap();
+            let options = StoreOptions { cipher: home.cipher(), ..StoreOptions::for_device() };
+            (Store::open(&home.store(), options).unwrap().0, home)
+        };
+        let tar = |flags: &str, archive: &Path, parent: &Path| {
+            let mut tar = Command::new("tar");
+            tar.arg(flags).arg(archive).arg("-C").arg(parent).arg("wallet");
+            assert!(tar.status().unwrap().success());
+        };
+        if let Some(release) = std::env::var_os("KEEP") {
+            let parent = tempfile::tempdir().unwrap();
+            let (store, home) = open(parent.path());
+            let put =
+                Write::Put { subject: b"state".to_vec(), key: vec![7], value: b"Ravi".to_vec() };
+            store.commit(&[put]).unwrap();
+            home.write_membership(b"Rampur").unwrap();
+            drop(store);
+            tar("-cJf", &Path::new(&release).join(ARCHIVE), parent.path());
+        }
+        let releases = fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../testnet/released"));
+        let archives = releases.unwrap().map(|it| it.unwrap().path().join(ARCHIVE));
+        let archives = Vec::from_iter(archives.filter(|it| it.exists()));
+        assert!(!archives.is_empty());
+        for archive in archives {
+            let parent = tempfile::tempdir().unwrap();
+            tar("-xJf", &archive, parent.path());
+            assert!(!reveals(parent.path(), "Ravi") && !reveals(parent.path(), "Rampur"));
+            let (store, home) = open(parent.path());
+            assert_eq!(store.values(b"state").unwrap(), [(vec![7], b"Ravi".to_vec())]);
+            assert_eq!(home.read_membership().unwrap().unwrap(), b"Rampur");
         }
     }
 
