@@ -105,7 +105,7 @@ fn assert_contents(bank: &Api, facts: &Value) {
     assert_eq!(cover["advance"]["agreed_minor"], 2_000);
     assert!(cover["advance"]["lent_minor"].as_u64().unwrap() > 0);
     assert_eq!(money(bank, &id("borrower")), [1_000, 0]);
-    assert_eq!(bank.read(&format!("/v1/payments/{}", id("sale")))["total_returned_minor"], 300);
+    assert_eq!(bank.read(&format!("/v1/payments/{}", id("sale")))["returned_minor"], 300);
     assert_eq!(["shop", "payer", "member"].map(|it| balance(bank, &id(it))), [700, 300, 10_000]);
     assert_eq!(bank.read("/v1/accounts?search=M9")["accounts"][0]["id"], facts["member"]);
     let payout = format!("/v1/payouts/{}", id("payout"));
