@@ -201,9 +201,10 @@ fn await_limit(network: &Network, at: usize) -> Result<()> {
     let granted =
         grants.as_array().into_iter().flatten().filter_map(|it| it["limit_minor"].as_u64());
     let granted: u64 = granted.sum();
-    let has_limit = |it: &Balance| it.currency.is_some() && it.granted_minor >= granted;
+    // The card with the name comes last.
+    let has_limit = |it: &Balance| it.name.is_some() && it.granted_minor >= granted;
     let (_, balance) = wait_until(|| Ok(phone.get("/v1/balance")?), has_limit)?;
-    ensure!(has_limit(&balance), "its limit did not arrive");
+    ensure!(has_limit(&balance), "its limit and name did not arrive");
     // The bank's first notice tells the phone its village's rhythm.
     let (_, mail) =
         wait_until(|| Ok(phone.get("/v1/mail")?), |it: &MailStatus| it.news_at.is_some())?;
