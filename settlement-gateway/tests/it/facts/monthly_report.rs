@@ -58,7 +58,7 @@ fn rebuild_keeps_rejections_and_explains_its_temporary_credit() {
     assert_eq!(this_month(&bank)["rejected"], 1);
     let [records, entries, operations] =
         ["records", "entries", "operations"].map(|it| site.path(it));
-    command_line::json(&site.dir(), &["records", &records]);
+    command_line::json(&site.dir(), &["records", "--all", &records]);
     std::fs::write(&entries, container::encode([&overspent[..]]).unwrap()).unwrap();
 
     site.stop();
