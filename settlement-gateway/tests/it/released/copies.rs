@@ -48,10 +48,11 @@ fn fill(dir: &Path, bank: &Api, people: &Api) -> Value {
     let (path, body) = approval(&payout);
     bank.ok(&path, &body);
     finished(bank, &payout);
+    let member = bank.read(&format!("/v1/accounts/{}", members[2]))["id"].take();
     json!({
         "time": bank.read("/v1/status")["time"], "phone": phone.author.to_string(), "borrower": debtor,
         "shop": his, "payer": hers, "sale": sale.id.to_string(),
-        "member": members[2], "employer": dairy, "payout": payout["id"],
+        "member": member, "employer": dairy, "payout": payout["id"],
     })
 }
 
