@@ -54,14 +54,15 @@ fn accept(client: &Client, text: &str, request: Option<String>) -> Result<Report
         }
     }
     let recorded: RecordedReceipt = client.post("/v1/wallet/receipts", &json!({ "text": text }))?;
+    if receipt.is_shared {
+        let seen = if recorded.is_replay { ", and it was shown here before" } else { "" };
+        return refuse(&format!(
+            "the bank paid your account, but this receipt is as good at your other devices{seen}: \
+             hand over goods only if nobody has"
+        ));
+    }
     if recorded.is_replay || client.dir().join(ACCEPTED).join(&receipt.payment).exists() {
         return refuse("you already accepted this receipt: nothing new was paid");
-    }
-    if receipt.is_shared {
-        return refuse(
-            "the bank paid your account, but your other devices can accept this receipt too: ask \
-             at each before you hand over goods",
-        );
     }
     let note = match receipt.request.clone() {
         Some(request) if receipt.pays_request => {

@@ -337,7 +337,8 @@ fn two_offline_tills_never_both_accept_one_receipt() {
     assert_eq!(accept_at_back(&of_sale).unwrap()["amount_minor"], PRICE);
 
     assert_eq!(front.verify(text(&of_number))["is_shared"], true);
-    assert!(accept_at_back(&of_number).unwrap_err().contains("your other devices"));
+    assert!(accept_at_back(&of_number).unwrap_err().contains("your other devices:"));
+    assert!(accept_at_back(&of_number).unwrap_err().contains("shown here before"));
 }
 
 #[test]
