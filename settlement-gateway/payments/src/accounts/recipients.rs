@@ -4,11 +4,11 @@
 use super::manage;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
-use hundi_gateway_storage::db::villages::{self, Place};
+use hundi_gateway_storage::db::{erase, villages};
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
 use hundi_journal::news::{Cursor, NEWS_SECONDS, Payee};
-use hundi_ledger::id::{AuthorId, Serial};
+use hundi_ledger::id::{AuthorId, PublicKey, Serial};
 use hundi_ledger::replica::Key;
 use hundi_node_runtime::village::VillageName;
 use std::collections::BTreeSet;
@@ -32,7 +32,7 @@ impl Recipients {
             return Ok(None);
         }
         let mut customers = match village {
-            Some(name) => residents(app, &name).await?,
+            Some(name) => residents(app, name).await?,
             None => Vec::new(),
         };
         if let Some(accounts) = accounts {
@@ -40,9 +40,12 @@ impl Recipients {
                 customers.push(manage::find(app, account).await?.0);
             }
         }
+        let customers = BTreeSet::from_iter(customers);
+        let found = app.with_db(move |db| Ok((erase::delegate_keys(db, &customers)?, customers)));
+        let (delegated, customers) = found.await?;
         let (network, now) = (app.network, app.clock.now());
         let found = app.bank.ask(move |bank| {
-            (devices(bank, &customers), live_alerts(bank, now), bank.past().clone())
+            (devices(bank, &customers, &delegated), live_alerts(bank, now), bank.past().clone())
         });
         let (devices, alerts, past) = found.await?;
         let authors = app.with_journal(move |journal| {
@@ -68,23 +71,26 @@ impl Recipients {
     }
 }
 
-async fn residents(app: &Service, name: &str) -> Result<Vec<CustomerId>, Problem> {
-    let village = name.parse::<VillageName>().ok().map(|it| it.canonical());
-    let places = app.with_db(villages::places).await?;
-    let is_named =
-        |it: &Place| if it.is_box { it.key == name } else { village.as_ref() == Some(&it.key) };
+async fn residents(app: &Service, name: String) -> Result<Vec<CustomerId>, Problem> {
+    let found = app.with_db(move |db| {
+        let mut accounts = villages::accounts_of_box(db, &name)?;
+        if let Ok(village) = name.parse::<VillageName>() {
+            accounts.extend(villages::place(db, &village)?.into_iter().flat_map(|it| it.accounts));
+        }
+        Ok(accounts)
+    });
     let missing = || Problem::not_found("there is no such village: `villages` lists them");
-    places.into_iter().find(is_named).map(|it| it.accounts).ok_or_else(missing)
+    Some(found.await?).filter(|it| !it.is_empty()).ok_or_else(missing)
 }
 
-fn devices(bank: &Bank, customers: &[CustomerId]) -> Vec<Payee> {
-    let mut all = Vec::new();
-    for &customer in customers {
-        let keys = bank.customers().get(&customer).into_iter().flat_map(|it| &it.authors);
-        let authors = keys.map(|key| AuthorId { bank: bank.number(), key: *key });
-        all.extend(authors.map(|author| Payee { author, customer }));
-    }
-    all
+/// Lists the customers' devices, and the keys with which they pay from others' accounts.
+fn devices(bank: &Bank, customers: &BTreeSet<CustomerId>, delegated: &[PublicKey]) -> Vec<Payee> {
+    let own = customers.iter().filter_map(|it| bank.customers().get(it)).flat_map(|it| &it.authors);
+    let payee = |key: &PublicKey| {
+        let customer = bank.authors().get(key)?.customer;
+        Some(Payee { author: AuthorId { bank: bank.number(), key: *key }, customer })
+    };
+    own.chain(delegated).filter_map(payee).collect()
 }
 
 /// Lists the freezes and proofs of devices whose claims have not ended, each with the last grant.

@@ -90,6 +90,13 @@ pub fn box_names(db: &dyn Database) -> Result<BTreeSet<String>, StoreError> {
     Ok(VILLAGES.all(db)?.into_iter().filter_map(|village| village.near).collect())
 }
 
+/// Returns the accounts that use this box, whether or not they are in a village.
+pub fn accounts_of_box(db: &dyn Database, name: &str) -> Result<Vec<CustomerId>, StoreError> {
+    let rows = VILLAGES.rest(db, &[])?.into_iter();
+    let rows = rows.filter(|(_, it)| it.near.as_deref() == Some(name));
+    Ok(rows.filter_map(|(id, _)| id.last_chunk().copied().map(CustomerId)).collect())
+}
+
 /// Returns the name of an account's village.
 pub fn name_of(db: &dyn Database, account: &CustomerId) -> Result<Option<String>, StoreError> {
     Ok(RESIDENTS.about(db, &account.0)?.pop())
