@@ -6,7 +6,9 @@ use crate::signing::with_keys;
 use crate::{Service, random};
 use chacha20poly1305::aead::Aead;
 use chacha20poly1305::{ChaCha20Poly1305, KeyInit, Nonce};
+use hundi_gateway_runtime::recovery::files::BankFiles;
 use hundi_gateway_storage::db::secret::Secret;
+use hundi_ledger::id::SealingKey;
 
 /// Encrypts `text` under the current sealing key.
 pub async fn seal(app: &Service, text: &str) -> Result<Secret, Problem> {
@@ -18,8 +20,23 @@ pub async fn seal(app: &Service, text: &str) -> Result<Secret, Problem> {
     Ok(Secret::Sealed { salt, sealing_key, ciphertext })
 }
 
-/// Decrypts a secret. Returns `None` if this gateway lacks the key that sealed it.
+/// Returns whether the bank has the key that sealed `secret`, but this gateway has not loaded it, as
+/// during a rotation. Work that needs the secret must then be left to another gateway.
+pub async fn needs_restart(app: &Service, secret: &Secret) -> Result<bool, Problem> {
+    let Secret::Sealed { sealing_key, .. } = secret else { return Ok(false) };
+    let key = SealingKey(*sealing_key);
+    if app.keys.sealing.iter().any(|it| it.public() == key) {
+        return Ok(false);
+    }
+    app.with_db(move |db| BankFiles::has_sealing_key(db, key)).await
+}
+
+/// Decrypts a secret. Returns `None` if the bank has lost the key that sealed it, and fails as
+/// unavailable if the secret [`needs_restart`].
 pub async fn open(app: &Service, secret: &Secret) -> Result<Option<String>, Problem> {
+    if needs_restart(app, secret).await? {
+        return Err(Problem::unavailable("the bank is changing its keys: try again later"));
+    }
     match secret {
         Secret::Plain(text) => Ok(Some(text.clone())),
         Secret::Sealed { salt, sealing_key, ciphertext } => {

@@ -162,7 +162,14 @@ impl Pusher {
         if part.events.is_empty() && !part.more {
             return Ok(false);
         }
-        let (mut notes, subscribed) = (Vec::new(), subscribed(&app, &part.events).await?);
+        let (mut notes, mut subscribed) = (Vec::new(), BTreeSet::new());
+        for wallet in subscriptions(&app, &part.events).await? {
+            // Leave the whole page to a gateway that can send all of it.
+            if secrets::needs_restart(&app, &wallet.auth).await? {
+                return Ok(false);
+            }
+            subscribed.insert(wallet.account);
+        }
         for event in
             part.events.iter().filter(|it| it.at.saturating_add(TTL_SECONDS) > app.clock.now())
         {
@@ -199,12 +206,11 @@ impl Pusher {
     }
 }
 
-/// Returns the accounts in these events that have a push subscription.
-async fn subscribed(app: &Service, events: &[Event]) -> Result<BTreeSet<String>, Problem> {
+/// Returns the push subscriptions of the accounts in these events.
+async fn subscriptions(app: &Service, events: &[Event]) -> Result<Vec<Wallet>, Problem> {
     let accounts = events.iter().flat_map(|it| &it.accounts).filter_map(|it| it.parse().ok());
     let accounts: BTreeSet<_> = accounts.map(|CustomerId(id)| id).collect();
-    let wallets = app.with_db(|db| WALLETS.about_any(db, &Vec::from_iter(accounts)));
-    Ok(wallets.await?.into_iter().map(|it| it.account).collect())
+    app.with_db(|db| WALLETS.about_any(db, &Vec::from_iter(accounts))).await
 }
 
 async fn account_notifications(

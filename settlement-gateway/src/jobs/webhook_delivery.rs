@@ -197,6 +197,12 @@ async fn deliver(app: &Service, id: RowId, has_news: bool) -> Result<bool, Probl
         {
             return Ok(true);
         }
+        // A lease would keep out the gateway that can open the secret.
+        if let Some(stored) = &held.hook.secret
+            && secrets::needs_restart(app, stored).await?
+        {
+            return Ok(false);
+        }
         let leased = StoredWebhook {
             lease: Some((app.clock.now() + LEASE_SECONDS, secret()?)),
             ..held.clone()

@@ -15,6 +15,7 @@ use hundi_gateway_storage::journal::{JournalLocation, StoreError, restore_detect
 use hundi_gateway_storage::mirror::{self, BankId};
 use hundi_gateway_storage::paths::{db_file, journal_dir};
 use hundi_journal::input::Keys;
+use hundi_ledger::id::SealingKey;
 use hundi_node_runtime::home::{Home, HomeError};
 use hundi_service::pasted;
 use rusqlite::{Connection, OpenFlags};
@@ -89,6 +90,11 @@ impl BankFiles {
         }
         let target = Target::open(home, settings, keys::number(home)?, Run::Real)?;
         Self::save_pending(home.dir(), &*target.db)
+    }
+
+    /// Returns whether the gateway that started last has this sealing key, or it was added since.
+    pub fn has_sealing_key(db: &dyn Database, key: SealingKey) -> Result<bool, StoreError> {
+        Ok(Self::load(db)?.is_some_and(|it| it.sealing.contains(&key.to_string())))
     }
 
     pub(crate) fn pending(&self) -> Vec<Vec<u8>> {
