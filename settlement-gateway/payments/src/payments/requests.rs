@@ -72,8 +72,8 @@ pub fn admin_commands() -> Vec<command::Command> {
 /// Default and maximum lifetime of a payment request, in seconds.
 const EXPIRES_DEFAULT: u64 = 7 * 24 * 3_600;
 const EXPIRES_MAX: u64 = 366 * 24 * 3_600;
-/// An unpaginated response has this many of the newest requests per account and direction, and all
-/// older ones that are open.
+/// An unpaginated response has this many of the newest requests per account and direction, and the
+/// older ones among [`payments::open_requests`].
 const REQUESTS_MAX: u64 = 100;
 
 /// Returns the expiry time of a request created at `now`, applying the default and maximum
@@ -171,13 +171,14 @@ enum ListedRequest {
 }
 
 async fn list(Call { app, by: me, .. }: Call, window: Pagination) -> Result<Requests, Problem> {
-    let limit = if window.is_all() { REQUESTS_MAX } else { i64::MAX as u64 };
+    let is_bounded = window.is_all();
+    let limit = if is_bounded { REQUESTS_MAX } else { i64::MAX as u64 };
     let own: Vec<CustomerId> = me.accounts.iter().map(|(customer, _)| *customer).collect();
     let found = app.with_db_at(move |db, now| {
         let mut found = Vec::new();
         for account in &own {
             found.extend(payments::requests(db, account, limit)?);
-            if limit == REQUESTS_MAX {
+            if is_bounded {
                 for is_incoming in [true, false] {
                     found.extend(payments::open_requests(db, account, is_incoming, now)?);
                 }
@@ -191,7 +192,7 @@ async fn list(Call { app, by: me, .. }: Call, window: Pagination) -> Result<Requ
         .map(|it| (it.made, CustomerId(it.id).to_string(), ListedRequest::Stored(it)))
         .collect();
     for (account, _) in &me.accounts {
-        let shares = split_bills::open_shares(&app, *account).await?.into_iter();
+        let shares = split_bills::open_shares(&app, *account, is_bounded).await?.into_iter();
         found.extend(shares.map(|it| (it.at, it.id.clone(), ListedRequest::Share(it))));
     }
     found.sort_by_cached_key(|(made, id, _)| (Reverse(*made), id.clone()));
@@ -234,11 +235,12 @@ pub(super) fn no_request() -> Problem {
     Problem::not_found("there is no such request").with_code(ErrorCode::NoRequest)
 }
 
-/// Lists the incoming requests that an account can still pay, newest first.
+/// Lists the incoming requests that an account can still pay, newest first, within the bounds of
+/// [`payments::open_requests`].
 pub async fn list_payable(app: &Service, account: CustomerId) -> Result<Requests, Problem> {
     let open = app.with_db_at(move |db, now| payments::open_requests(db, &account, true, now));
     let open = open.await?;
-    let mut requests = split_bills::open_shares(app, account).await?;
+    let mut requests = split_bills::open_shares(app, account, true).await?;
     for request in open {
         requests.push(render_for_side(app, request, true).await?);
     }
@@ -247,7 +249,7 @@ pub async fn list_payable(app: &Service, account: CustomerId) -> Result<Requests
     Ok(Requests { requests, next: None })
 }
 
-/// Finds one request of [`list_payable`].
+/// Finds an incoming request that an account can still pay.
 pub async fn find_payable(
     app: &Service,
     account: CustomerId,
@@ -257,7 +259,10 @@ pub async fn find_payable(
     let found = match app.with_db(move |db| payments::request(db, &number)).await? {
         Some(it) if it.payer == account => Some(render_for_side(app, it, true).await?),
         Some(_) => None,
-        None => split_bills::open_shares(app, account).await?.into_iter().find(|it| it.id == id),
+        None => match EscrowId::of_share(&number) {
+            Some(share) => split_bills::open_share(app, account, share).await?,
+            None => None,
+        },
     };
     Ok(found.filter(|it| it.state == MoneyRequestState::Open))
 }

@@ -22,6 +22,7 @@ use hundi_gateway_service::posting::transfer::{ScreeningOptions, Target, Transfe
 use hundi_gateway_service::safety::projection;
 use hundi_gateway_service::{Service, parse};
 use hundi_gateway_storage::db;
+use hundi_gateway_storage::db::payments::{OPEN_EACH_MAX, OPEN_MAX};
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_gateway_types::dto::aliases::AliasScope;
@@ -35,6 +36,7 @@ use hundi_journal::hold::{
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_service::pasted::{pasted_whole, quoted};
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 pub fn commands() -> Vec<Command> {
@@ -293,30 +295,37 @@ async fn cancel_unpaid(app: &Service, hold: Hold, by: CustomerId) -> Result<Hold
     }
 }
 
-/// Lists an account's shares of open split bills, paid or not, as payment requests.
+/// Lists an account's shares of open split bills, paid or not, as payment requests. If `is_bounded`,
+/// the bills' creators take turns, as the requesters do in [`db::payments::open_requests`].
 pub(crate) async fn open_shares(
     app: &Service,
     account: CustomerId,
+    is_bounded: bool,
 ) -> Result<Vec<Request>, Problem> {
-    let shares = app.bank.ask(move |bank| {
-        let bills = bank.holds_of(account).filter(|it| is_bill(it)).map(|it| &it.terms);
-        let shares = bills.flat_map(|terms| {
-            (0..)
-                .zip(&terms.payers)
-                .filter(|(_, it)| it.account == account)
-                .map(|(index, _)| terms.funding(index))
+    let found = app.bank.ask(move |bank| {
+        let shares = bank.holds_of(account).filter(|it| is_bill(it)).flat_map(|hold| {
+            let terms = &hold.terms;
+            let own = (0..).zip(&terms.payers).filter(move |(_, it)| it.account == account);
+            own.map(move |(index, _): (u8, _)| {
+                let rank = (hold.is_funded_by(index.into()), Reverse(terms.opened_at));
+                (terms.owner, rank, terms.funding(index))
+            })
         });
-        shares.collect::<BTreeSet<_>>()
+        shares.collect::<Vec<_>>()
     });
-    let (mut shares, mut requests) = (shares.await?, Vec::new());
+    let mut found = found.await?;
+    found.sort_unstable();
+    let (each_max, max) = if is_bounded { (OPEN_EACH_MAX, OPEN_MAX) } else { (u64::MAX, u64::MAX) };
+    let by_creator = found.chunk_by(|one, other| one.0 == other.0);
+    let turns = by_creator.flat_map(|it| (0..each_max).zip(it));
+    let turns = BTreeSet::from_iter(turns.map(|(turn, (_, rank, share))| (turn, *rank, *share)));
+    let mut shares = BTreeSet::from_iter((0..max).zip(turns).map(|(_, (.., share))| share));
+    // Only journal format 1 added these, so they need no bound.
     shares.extend(app.with_db(move |db| db::holds::requested_shares(db, &account)).await?);
+    let mut requests = Vec::new();
     for (pot, number) in shares.iter().filter_map(EscrowId::of_share) {
-        let is_requested = |hold: &Hold| {
-            hold.end.is_none()
-                && hold.terms.payers.get(number).is_some_and(|it| it.account == account)
-        };
-        match find(app, pot).await?.filter(is_requested) {
-            Some(hold) => requests.push(render_share(app, hold, number).await?),
+        match open_share(app, account, (pot, number)).await? {
+            Some(request) => requests.push(request),
             None => {
                 app.with_db(move |it| db::holds::delete_requested_share(it, &pot.share(number)))
                     .await?
@@ -324,6 +333,19 @@ pub(crate) async fn open_shares(
         }
     }
     Ok(requests)
+}
+
+/// Returns a share as a payment request, if it is the account's and its bill is open.
+pub(crate) async fn open_share(
+    app: &Service,
+    account: CustomerId,
+    (pot, number): (EscrowId, usize),
+) -> Result<Option<Request>, Problem> {
+    let is_requested = |hold: &Hold| {
+        hold.end.is_none() && hold.terms.payers.get(number).is_some_and(|it| it.account == account)
+    };
+    let Some(hold) = find(app, pot).await?.filter(is_requested) else { return Ok(None) };
+    render_share(app, hold, number).await.map(Some)
 }
 
 async fn render_share(app: &Service, hold: Hold, number: usize) -> Result<Request, Problem> {

@@ -318,18 +318,29 @@ pub fn requests(
     Ok(found)
 }
 
-/// Lists an account's incoming or outgoing requests to pay that are unanswered and unexpired.
+/// The most open requests that an unpaginated list has per counterparty.
+pub const OPEN_EACH_MAX: u64 = 20;
+/// The most open requests that an unpaginated list has in all.
+pub const OPEN_MAX: u64 = 100;
+
+/// Lists an account's incoming or outgoing requests to pay that are unanswered and unexpired. Every
+/// counterparty's newest comes before anybody's second newest, so that none can hide another's.
 pub fn open_requests(
     db: &dyn Database,
     account: &CustomerId,
     is_incoming: bool,
     now: u64,
 ) -> Result<Vec<Request>, StoreError> {
-    const TO: &str = "SELECT id, payee, payer, amount, currency, memo, made, expires, state FROM money_request \
-         WHERE payer = $1 AND state = 'open' AND expires > $2 ORDER BY made DESC";
-    const OF: &str = "SELECT id, payee, payer, amount, currency, memo, made, expires, state FROM money_request \
-         WHERE payee = $1 AND state = 'open' AND expires > $2 ORDER BY made DESC";
-    select_all(db, &(if is_incoming { TO } else { OF }, vec![account.0.into(), now.into()]), read)
+    const TO: &str = "SELECT id, payee, payer, amount, currency, memo, made, expires, state FROM \
+         (SELECT *, row_number() OVER (PARTITION BY payee ORDER BY made DESC, id) AS turn \
+         FROM money_request WHERE payer = $1 AND state = 'open' AND expires > $2) AS ranked \
+         WHERE turn <= $3 ORDER BY turn, made DESC, id LIMIT $4";
+    const OF: &str = "SELECT id, payee, payer, amount, currency, memo, made, expires, state FROM \
+         (SELECT *, row_number() OVER (PARTITION BY payer ORDER BY made DESC, id) AS turn \
+         FROM money_request WHERE payee = $1 AND state = 'open' AND expires > $2) AS ranked \
+         WHERE turn <= $3 ORDER BY turn, made DESC, id LIMIT $4";
+    let params = vec![account.0.into(), now.into(), OPEN_EACH_MAX.into(), OPEN_MAX.into()];
+    select_all(db, &(if is_incoming { TO } else { OF }, params), read)
 }
 
 /// Sets the state of an unpaid request to pay, and queues a feed event if the state changed.

@@ -80,31 +80,52 @@ fn expired_payment_request_cannot_be_paid() {
 }
 
 #[test]
-fn newer_requests_never_hide_an_open_one() {
+fn one_requester_neither_fills_lists_nor_hides_open_requests() {
     Setup::default().run(|bank, people| {
         let (asha, from) = customer(bank, &people, "Asha", "+91 98765 43210", 1_000);
-        let (ravi, _) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
+        let (ravi, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
+        let (meena, _) = customer(bank, &people, "Meena", "+91 98765 43212", 0);
         let phone = device(bank, 1);
         bank.grant(&from, &phone, 100);
-        let ask = |key: u32, expires: u64| {
+        let ask = |who: &Api, key: u32, expires: u64| {
             let body = json!({ "from": from, "amount_minor": 7, "expires_s": expires });
-            let (status, mut request) = ravi.move_by(&key.to_string(), "/v1/requests", &body);
+            let (status, mut request) = who.move_by(&key.to_string(), "/v1/requests", &body);
             assert_eq!(status, 200, "{request}");
             // This also refills the rate limits.
             advance(bank, 6);
             request["id"].take()
         };
-        let open = ask(0, 86_400);
-        let expired = Vec::from_iter((1..=101).map(|key| ask(key, 1)));
+        let split = |who: &Api, key: u32| {
+            let reference = format!("{key:02x}").repeat(16);
+            let shares = json!([{ "from": from, "amount_minor": 7 }]);
+            who.ok("/v1/holds", &json!({ "reference": reference, "to": to, "shares": shares }));
+            advance(bank, 6);
+            asha.read(&format!("/v1/holds/{reference}"))["shares"][0]["request"].take()
+        };
+        let others = [ask(&meena, 0, 86_400), split(&meena, 1)];
+        let open = Vec::from_iter((2..23).map(|key| ask(&ravi, key, 86_400)));
+        let shares = Vec::from_iter((23..44).map(|key| split(&ravi, key)));
+        let expired = Vec::from_iter((44..145).map(|key| ask(&ravi, key, 1)));
         let ids = |all: &Value| {
             Vec::from_iter(all["requests"].as_array().unwrap().iter().map(|it| it["id"].clone()))
         };
-        let listed = Vec::from_iter(expired[1..].iter().rev().chain([&open]).cloned());
-        for who in [&asha, &ravi] {
+        let newest_first = |parts: &[&[Value]]| Vec::from_iter(parts.concat().into_iter().rev());
+
+        let payable = [&others[..], &open[1..], &shares[1..]].concat();
+        let wallet = ask_by(&people, &phone, "/v1/account/requests", None).1;
+        assert_eq!(ids(&wallet), newest_first(&[&payable]));
+        for (who, older) in [(&asha, &payable[..]), (&ravi, &open[1..])] {
             let all = who.read("/v1/requests");
-            assert_eq!((&ids(&all), &all["next"]), (&listed, &Value::Null));
+            assert_eq!(ids(&all), newest_first(&[older, &expired[1..]]));
+            assert_eq!(all["next"], Value::Null);
         }
-        assert_eq!(ids(&ask_by(&people, &phone, "/v1/account/requests", None).1), [open]);
+        let first = asha.read("/v1/requests?limit=100");
+        let next = first["next"].as_str().unwrap();
+        let second = asha.read(&format!("/v1/requests?limit=100&after={next}"));
+        assert_eq!(
+            [ids(&first), ids(&second)].concat(),
+            newest_first(&[&others, &open, &shares, &expired])
+        );
     });
 }
 
