@@ -201,7 +201,8 @@ pub struct Device {
 pub struct Line {
     /// Transaction time, in Unix seconds.
     pub at: u64,
-    /// Transaction kind: `payment`, `refund` or `counter` (an online payment or cash).
+    /// Transaction kind: `payment`, `refund`, `counter` (an online payment or cash), `debt` (a
+    /// shortfall that the bank has lent) or `repaid` (a repayment of that).
     pub what: String,
     /// Change in balance, in minor units; negative for a debit.
     pub change_minor: i64,

@@ -16,7 +16,7 @@ use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_types::dto::bookings::StepLine;
 use hundi_gateway_types::dto::mandates::Via;
-use hundi_journal::account::CustomerId;
+use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::bank::Bank;
 use hundi_journal::input::Operation;
 use hundi_journal::past::EventHistory;
@@ -65,7 +65,7 @@ impl MovementSnapshot {
 
     /// Returns the account's debits and credits newest first, with the source of each payment.
     fn lines(self) -> Vec<(Line, Option<Source>)> {
-        let Self { past, network, bank, phones, statement, currency, .. } = self;
+        let Self { customer, past, network, bank, phones, statement, currency } = self;
         let line = |at: u64, what: &str, change: i128| Line {
             at,
             what: what.to_owned(),
@@ -91,6 +91,10 @@ impl MovementSnapshot {
         }
         let transfer =
             |reference| Transfer::of(Operation::of(&past.operation(&network, reference)?)?);
+        let touches = |reference: [u8; 16], account: Account| {
+            let posted = past.operation(&network, reference);
+            posted.is_some_and(|it| it.postings().iter().any(|it| it.account == account))
+        };
         // A clearing credits its payments one by one, in its own order.
         let mut clearings = BTreeMap::new();
         let mut next_cleared = |debtor, number| {
@@ -105,8 +109,14 @@ impl MovementSnapshot {
         let moved = own.filter_map(|moved| {
             let (what, id) = match moved.key {
                 Key::Grant(..) | Key::Release(..) => return None,
-                Key::Operation(id) if is_advance(&id) || is_advance_loan(&past, &network, id) => {
+                Key::Operation(id) if is_advance_loan(&past, &network, id) => return None,
+                Key::Operation(id) if is_advance(&id) && touches(id, Account::Nostro) => {
                     return None;
+                }
+                Key::Operation(id)
+                    if is_advance(&id) && touches(id, Account::CustomerLoan(customer)) =>
+                {
+                    (if moved.change > 0 { "debt" } else { "repaid" }, None)
                 }
                 // The bank has paid or recovered for an offline payment. No cash has moved.
                 Key::Operation(reference) if is_payout(&reference) => {

@@ -1,11 +1,12 @@
-//! The monthly report and statements after a rebuild.
+//! The monthly report, statements and account activity after a rebuild.
 
 use super::{Site, text};
 use crate::command_line;
+use crate::devices::ask_by;
 use crate::gateway::{device, open, set_midday_zone};
 use crate::monthly_report::this_month;
 use hundi_node::container;
-use serde_json::json;
+use serde_json::{Value, json};
 
 #[test]
 fn monthly_volumes_include_recovered_transactions() {
@@ -82,5 +83,32 @@ fn rebuild_keeps_rejections_and_explains_its_temporary_credit() {
             json!([200, "Temporary credit while the bank restored its records", null]),
             json!([-200, "Temporary credit taken back", null]),
         ]
+    );
+}
+
+/// The rebuild recovers a grant, but not the deposit that funded it.
+#[test]
+fn wallet_shows_a_rebuilds_debt_and_its_repayment() {
+    let mut site = Site::new();
+    let bank = site.bank();
+    let (phone, account) = open(&bank, "Lakshmi", 1, 600, 100);
+    site.back_up();
+    let fund = format!("/v1/accounts/{account}/fund");
+    bank.ok(&fund, &json!({ "amount_minor": 300 }));
+    bank.grant(&account, &phone, 800);
+    let records = site.path("records");
+    command_line::json(&site.dir(), &["records", "--all", &records]);
+
+    site.stop();
+    site.restore_backup();
+    command_line::json(&site.dir(), &["rebuild", &records]);
+    site.start();
+    site.bank().ok(&fund, &json!({ "amount_minor": 450 }));
+    let (status, shown) = ask_by(&site.people, &phone, "/v1/account", None);
+    assert_eq!((status, &shown["balance_minor"]), (200, &json!(150)), "{shown}");
+    let lines = shown["lines"].as_array().unwrap().iter();
+    assert_eq!(
+        Value::from_iter(lines.map(|it| json!([it["what"], it["change_minor"]]))),
+        json!([["repaid", -300], ["counter", 450], ["debt", 300], ["counter", 600]])
     );
 }
