@@ -247,6 +247,31 @@ fn delegate_key_does_not_gain_owner_rights_after_restore() {
 }
 
 #[test]
+fn lost_area_is_no_offline_violation_but_other_rules_apply() {
+    // The bank's time is about midday, so this window excludes the payments.
+    let night = json!([{ "from": "02:00", "to": "03:00" }]);
+    for (hours, stop) in [(json!([]), Value::Null), (night, json!("policy-hours"))] {
+        let mut site = Site::new();
+        site.stop();
+        gateway::set_midday_zone(&site.dir());
+        site.start();
+        let mut family = Family::new(&site.bank(), &site.people);
+        family.link("minors", &caps(2_000, 5_000, 0));
+        site.back_up();
+        let mut policy = caps(2_000, 5_000, 1_000);
+        policy["area"] = json!({ "latitude": 13, "longitude": 77, "radius_km": 5 });
+        policy["hours"] = hours;
+        family.allow_offline(&policy);
+
+        site.stop();
+        site.lose_register();
+        site.rebuild("--register", "backup");
+        site.start();
+        assert_eq!(family.stops_around_new_policy(&site.bank()), [stop.clone(), stop]);
+    }
+}
+
+#[test]
 fn account_pauses_feature_switches_and_guardians_survive_restore() {
     let mut site = Site::new();
     let bank = site.bank();

@@ -154,6 +154,30 @@ impl Family {
         until(&self.login(ASHA), &self.path, |it| it["spent_today_minor"] == minor)
     }
 
+    /// Sets Ravi's policy as a minor, which must allow 1,000 offline, and waits for his grants.
+    pub fn allow_offline(&self, policy: &Value) {
+        self.set_policy(policy);
+        self.set_limit(&device(&self.bank, RAVI));
+        until(&self.login(ASHA), &self.path, |it| it["offline"]["reserved_minor"] == 1_000);
+    }
+
+    /// Lets Ravi sign two payments, of which the second arrives after a new policy. Returns why his
+    /// offline payments are stopped after each.
+    pub fn stops_around_new_policy(&self, bank: &Api) -> [Value; 2] {
+        let family = Self { bank: bank.clone(), ..self.clone() };
+        let (mut phone, mut payments) = (device(bank, RAVI), [Vec::new(), Vec::new()]);
+        for outbox in &mut payments {
+            assert_eq!(family.spend(&mut phone, 500, outbox), 500);
+        }
+        bank.submit(&payments[0]);
+        let first = family.wait_for_spent(500)["offline"]["stopped_for"].take();
+        // The new policy must start in a later second than the grants.
+        std::thread::sleep(std::time::Duration::from_secs(1));
+        family.set_policy(&caps(2_000, 5_000, 1_000));
+        bank.submit(&payments[1]);
+        [first, family.wait_for_spent(1_000)["offline"]["stopped_for"].take()]
+    }
+
     /// Asserts that the delegate key cannot act as Asha.
     pub fn assert_key_is_not_the_owners(&self, bank: &Api) {
         let family = Self {

@@ -8,7 +8,7 @@ use hundi_gateway_storage::db::mandate_log::{self, Change, Entry, Spend};
 use hundi_gateway_storage::db::mandates::{self, Kind, Mandate};
 use hundi_gateway_storage::db::{Database, mandate_spending};
 use hundi_gateway_storage::journal::StoreError;
-use hundi_gateway_types::base::policy::Refusal;
+use hundi_gateway_types::base::policy::{Area, Refusal};
 use hundi_journal::account::CustomerId;
 use hundi_journal::event::Change as JournalChange;
 use hundi_journal::past::Topic;
@@ -131,7 +131,8 @@ async fn judge(
     // dated in the future counts as already in force.
     if history.first().is_none_or(|it| it.at() > app.clock.now()) {
         // The daily total needs no check here: the spending grant was sized to fit the daily cap.
-        return enforce::judge(app, mandate, payee, spend.minor, signed).await;
+        let now = without_lost_area(mandate.clone(), payee);
+        return enforce::judge(app, &now, payee, spend.minor, signed).await;
     }
     let mut then = Mandate { accepted_at_micros: None, ..mandate.clone() };
     history
@@ -142,12 +143,20 @@ async fn judge(
     if then.accepted_at_micros.is_none() {
         return Ok(Ok(()));
     }
+    let then = without_lost_area(then, payee);
     let verdict = enforce::judge(app, &then, payee, spend.minor, signed).await?;
     let (id, day) = (mandate.id, enforce::day_of(app, signed));
     let others = app
         .with_db(move |db| mandate_spending::posted_except(db, &id, &day, &spend.reference))
         .await?;
     Ok(verdict.and(then.policy.check_caps(spend.minor, others)))
+}
+
+/// Drops an area that a rebuild has lost, because the payee may have been inside it. A payment to
+/// an unreadable payee breaks a policy with any area, so that keeps it.
+fn without_lost_area(mut mandate: Mandate, payee: Option<CustomerId>) -> Mandate {
+    mandate.policy.area.take_if(|it| *it == Area::WITHHELD && payee.is_some());
+    mandate
 }
 
 /// Returns all changes to a delegation's or guardianship's state and policy, newest first. Returns
