@@ -6,7 +6,7 @@ use super::super::event::Event;
 use super::super::world::World;
 use hundi_engine::limits::UNDECIDED_PER_PAYER_MAX;
 use hundi_journal::bank::Bank;
-use hundi_ledger::id::{AuthorId, Serial};
+use hundi_ledger::id::{AuthorId, BankNumber};
 use hundi_ledger::limits::{BRANCHES_MAX, CACHED_ENTRIES_MAX, CARRY_WINDOW};
 use hundi_ledger::record::entry::{Class, Kind};
 use std::collections::BTreeMap;
@@ -14,34 +14,42 @@ use std::collections::BTreeMap;
 /// Interval between storage checks.
 pub(in super::super) const INSPECT_MS: u64 = 600_000;
 
-/// Finds a grant that an honest log has closed or left, with every entry decided, and whose unspent
-/// part the bank has not released.
-fn unreleased_grant(bank: &Bank) -> Option<String> {
-    let mut honest = bank.authors().iter().filter(|(_, it)| it.proof.is_none());
-    honest.find_map(|(key, author)| {
-        let tip = author.tips.get(&Class::Money)?;
-        let open = author.grants.values().filter(|it| !it.closed && !it.claims_ended);
-        let unspent = open.filter(|it| !it.grant.is_bearer() && it.frontier_total < it.grant.limit);
-        let mut serials = unspent.map(|it| it.grant.serial);
-        let reached = (tip.serial, tip.kind == Kind::CLOSE);
-        let Serial(serial) = serials.find(|it| reached > (*it, false))?;
-        Some(format!("grant {serial} of {key} has ended, and its reserve is not released"))
-    })
-}
-
 impl World {
     /// Runs the checks, and schedules the next ones if faults are still being injected.
     pub(in super::super) fn inspect(&mut self) {
         for node in 0..self.nodes.len() as u32 {
             self.check_storage_bound(node);
         }
-        let mut banks = self.hosts.iter().filter(|it| !it.is_stopped());
-        if let Some(what) = banks.find_map(|it| unreleased_grant(it.bank.as_ref()?)) {
+        if let Some(what) =
+            self.hosts.iter().find_map(|it| self.unreleased_grant(it.bank.as_ref()?, it.number))
+        {
             self.report_violation(Invariant::Allowance, what);
         }
         if self.is_stormy() {
             self.schedule.after(INSPECT_MS, Event::Inspect);
         }
+    }
+
+    /// Finds a grant that an honest log has closed or left, and whose unspent part the bank has not
+    /// released. A restored bank keeps it until claims end, because a lost entry may have spent it.
+    fn unreleased_grant(&self, bank: &Bank, number: BankNumber) -> Option<String> {
+        if self.truth.contradicting.contains(&number) {
+            return None;
+        }
+        let is_honest = |key| self.is_honest_key(&AuthorId { bank: number, key });
+        bank.authors().iter().filter(|(key, _)| is_honest(**key)).find_map(|(key, author)| {
+            let tip = author.tips.get(&Class::Money)?;
+            let reached = (tip.serial, tip.kind == Kind::CLOSE);
+            let mut open = author.grants.values().filter(|it| !it.closed && !it.claims_ended);
+            let ended = open.find(|it| {
+                let is_unspent = !it.grant.is_bearer() && it.frontier_total < it.grant.limit;
+                is_unspent && reached > (it.grant.serial, false)
+            })?;
+            Some(format!(
+                "grant {} of {key} has ended, and keeps its reserve",
+                ended.grant.serial.0
+            ))
+        })
     }
 
     /// Checks that a device's storage is bounded (invariant I8). Apart from its own payments, it
