@@ -78,11 +78,13 @@ impl Stages {
             self.results.add(suite, &key(test), took, status.success())?;
             let word = if status.success() { "ok" } else { "FAILED" };
             say(format!("{word:6} {:7} ms {test}\n", took.as_millis()))?;
-            if !status.success() {
+            // A failed test's file stays, in case the run is interrupted.
+            if status.success() {
+                fs::remove_file(output)?;
+            } else {
                 let text = String::from_utf8_lossy(&fs::read(&output)?).into_owned();
                 failed.push(format!("\n-- {test} FAILED ({status})\n{text}"));
             }
-            fs::remove_file(output)?;
         }
         say(failed.concat())?;
         self.record(suite, started, failed.is_empty());
