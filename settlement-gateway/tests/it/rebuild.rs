@@ -364,7 +364,9 @@ fn cover_pays_a_lost_sale_once_before_its_successors_are_back() {
     let sale = little.asha.pay(&shop, 20);
     let mut items = vec![sale.item.clone()];
     items.extend((0..NAMES_MAX).map(|_| little.asha.pay(&little.stall, 1).item));
-    api.submit(&items);
+    // One submission of them all can time out.
+    let submit_all = |api: &Api| items.chunks(50).for_each(|it| _ = api.submit(it));
+    submit_all(&api);
     told(&api);
     let (before, records) = (books(&api), export_records(&dir));
     assert_eq!(process.terminate().unwrap(), Some(0));
@@ -378,7 +380,7 @@ fn cover_pays_a_lost_sale_once_before_its_successors_are_back() {
     let shown = ["id", "paid_by", "owed_minor", "payee_name"].map(|it| &debt[it]);
     assert_eq!(json!(shown), json!([sale.id.to_string(), "cover", 20, "the shop"]));
     assert_eq!(balance(&api, &shops), 20);
-    api.submit(&items);
+    submit_all(&api);
     assert_eq!((balance(&api, &shops), books(&api)), (20, before));
     assert_eq!(api.read("/v1/debts")["debts"], json!([]));
     audited(&api);
