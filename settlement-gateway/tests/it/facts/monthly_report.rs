@@ -101,7 +101,8 @@ fn wallet_shows_a_rebuilds_debt_and_its_repayment() {
 
     site.stop();
     site.restore_backup();
-    command_line::json(&site.dir(), &["rebuild", &records]);
+    let rebuilt = command_line::command(&site.dir(), &["rebuild", &records]).output().unwrap();
+    assert_eq!(rebuilt.status.code(), Some(1), "it reports the missing deposit");
     site.start();
     site.bank().ok(&fund, &json!({ "amount_minor": 450 }));
     let (status, shown) = ask_by(&site.people, &phone, "/v1/account", None);
