@@ -104,7 +104,9 @@ fn wallet_shows_a_rebuilds_debt_and_its_repayment() {
     let rebuilt = command_line::command(&site.dir(), &["rebuild", &records]).output().unwrap();
     assert_eq!(rebuilt.status.code(), Some(1), "it reports the missing deposit");
     site.start();
-    site.bank().ok(&fund, &json!({ "amount_minor": 450 }));
+    let bank = site.bank();
+    bank.ok("/v1/resume", &json!({ "lost": bank.read("/v1/status")["newer"]["number"] }));
+    bank.ok(&fund, &json!({ "amount_minor": 450 }));
     let (status, shown) = ask_by(&site.people, &phone, "/v1/account", None);
     assert_eq!((status, &shown["balance_minor"]), (200, &json!(150)), "{shown}");
     let lines = shown["lines"].as_array().unwrap().iter();
