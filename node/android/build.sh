@@ -80,7 +80,7 @@ parse_arguments() {
     done
 }
 
-# Sets abis, keystore, origin and out.
+# Sets abis, rust_targets, keystore, origin and out.
 validate_options() {
     local code=${option[version-code]} profile=${option[profile]} abi='(arm64|arm64-v8a|armv7|armeabi-v7a|x86_64)'
     [ -n "${option[bank-url]}" ] || fail "--bank-url is required, such as https://pay.example.org. See --help"
@@ -95,11 +95,11 @@ validate_options() {
         fail "--version-code must be a whole number from 1 to $VERSION_CODE_MAX, not '$code'"
     [[ ${option[abi]} =~ ^$abi(,$abi)*$ ]] ||
         fail "--abi takes arm64, armv7 and x86_64, separated by commas, not '${option[abi]}'"
-    abis=()
-    [[ ${option[abi]} != *arm64* ]] || abis+=(arm64-v8a)
-    [[ ${option[abi]} != *v7* ]] || abis+=(armeabi-v7a)
-    [[ ${option[abi]} != *x86_64* ]] || abis+=(x86_64)
-    command -v python3 >/dev/null || bash "$here/tools/install.sh" --no-rust "$tools"
+    abis=() rust_targets=(wasm32-unknown-unknown)
+    [[ ${option[abi]} != *arm64* ]] || abis+=(arm64-v8a) rust_targets+=(aarch64-linux-android)
+    [[ ${option[abi]} != *v7* ]] || abis+=(armeabi-v7a) rust_targets+=(armv7-linux-androideabi)
+    [[ ${option[abi]} != *x86_64* ]] || abis+=(x86_64) rust_targets+=(x86_64-linux-android)
+    command -v python3 >/dev/null || bash "$here/tools/install.sh" "$tools"
     origin=$(python3 "$here/tools/manifest.py" validate "${option[bank-url]}" "${option[name]}" "${option[app-id]}")
     grep -qxF "[profile.$profile]" "$root/Cargo.toml" ||
         fail "Cargo.toml has no profile '$profile'. Choose another with --profile, such as dev"
@@ -150,6 +150,15 @@ sign() {
         --key-pass env:KEY_PASSWORD --v1-signing-enabled false --out "$work/hundi.apk" "$work/aligned.apk" 2>&1) ||
         fail "cannot sign with the key '$key_alias': $(head -2 <<<"$log")" \
             $'\nUse an RSA or EC key. If it has its own password, set HUNDI_KEY_PASSWORD'
+}
+
+install_rust_targets() {
+    local name
+    command -v rustc >/dev/null || fail "Rust is missing. Install it from https://rustup.rs"
+    for name in "${rust_targets[@]}"; do
+        [ -d "$(rustc --print target-libdir --target "$name")" ] || rustup target add "$name" ||
+            fail "Rust's target $name is missing. Run: rustup target add $name"
+    done
 }
 
 build_libraries() {
@@ -213,7 +222,7 @@ publish() {
 
 parse_arguments "$@"
 validate_options
-bash "$here/tools/install.sh" --no-rust "$tools"
+bash "$here/tools/install.sh" "$tools"
 mkdir -p "$build"
 exec 9>"$build/.lock"
 flock -n 9 || fail "another build is using $build. Wait for it to finish"
@@ -227,11 +236,7 @@ bash "$here/tools/app.sh" "$tools" "$work" "$origin" "${option[name]}" "${option
     "${option[version-code]}" "$version"
 # A key that cannot sign fails here, before the long build.
 sign
-if [[ ${abis[*]} == *x86_64* ]]; then
-    bash "$here/tools/install.sh" --x86_64 "$tools"
-else
-    bash "$here/tools/install.sh" "$tools"
-fi
+install_rust_targets
 build_libraries 9>&-
 echo "Building groups.wasm"
 bash "$here/tools/groups.sh" "$work/assets" 9>&-

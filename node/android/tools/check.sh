@@ -9,7 +9,7 @@ export TOOLS
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-bash "$here/install.sh" --no-rust "$TOOLS/android"
+bash "$here/install.sh" "$TOOLS/android"
 bash "$here/app.sh" "$TOOLS/android" "$work/with space" https://pay.example.org hundi org.example.pay 1 check
 echo "Java, dex, resources and manifest: ok"
 PYTHONPATH=$here python3 -B -m unittest discover --start-directory "$here/tests"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# install.sh [--no-rust | --x86_64] [DIR]: obtains the Android build tools from Debian, unless they are present.
+# install.sh [DIR]: obtains the Android build tools from Debian, unless they are present.
 # DIR (default $TOOLS/android, or target/tools/android) receives android.jar, dx.jar and framework-res.apk.
-# Debian packages are installed only as root. --no-rust skips Rust's targets; --x86_64 adds the one for emulators.
+# Debian packages are installed only as root.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -11,7 +11,6 @@ declare -A PACKAGES=(
     [aapt2]=aapt [apksigner]=apksigner [cc]=build-essential [clang]=clang [dexdump]=dexdump
     [javac]=default-jdk-headless [ld.lld]=lld [llvm-ar]=llvm [python3]=python3 [xz]=xz-utils [zipalign]=zipalign
 )
-RUST_TARGETS=(aarch64-linux-android armv7-linux-androideabi wasm32-unknown-unknown)
 # Debian 12 has no dexer, and its framework resources lack the manifest attributes of Android 12.
 DOWNLOADS=(dalvik-exchange/bullseye android-framework-res/trixie)
 
@@ -31,15 +30,6 @@ install_packages() {
     fi
     apt-get update -q
     DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends "${missing[@]}"
-}
-
-install_rust_targets() {
-    local target
-    command -v rustc >/dev/null || fail "Rust is missing. Install it from https://rustup.rs"
-    for target in "${RUST_TARGETS[@]}"; do
-        [ -d "$(rustc --print target-libdir --target "$target")" ] || rustup target add "$target" ||
-            fail "Rust's target $target is missing. Run: rustup target add $target"
-    done
 }
 
 # apt with its sources and state in the current folder. It verifies Debian's signatures and leaves the system alone.
@@ -72,22 +62,10 @@ END
     cp tree/usr/share/android-framework-res/framework-res.apk "$dir/"
 }
 
-needs_rust=yes
-case ${1:-} in
---no-rust)
-    needs_rust=
-    shift
-    ;;
---x86_64)
-    RUST_TARGETS+=(x86_64-linux-android)
-    shift
-    ;;
-esac
-[[ $# -le 1 && ${1:-} != -* ]] || fail "usage: install.sh [--no-rust | --x86_64] [DIR]"
+[[ $# -le 1 && ${1:-} != -* ]] || fail "usage: install.sh [DIR]"
 dir=$(realpath -m "${1:-${TOOLS:-${CARGO_TARGET_DIR:-$here/../../../target}/tools}/android}")
 
 install_packages
-[ -z "$needs_rust" ] || install_rust_targets
 
 mkdir -p "$dir"
 cd "$dir"
