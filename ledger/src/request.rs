@@ -29,9 +29,9 @@ pub const PARTS_HINT: &str = "parts";
 /// Prefix that marks a request id as reusable by many payers, as for a printed QR code. A random id
 /// has it by chance with a probability of 2^-32. Reusable requests from older releases lack it.
 const STANDING: [u8; 4] = *b"many";
-/// Prefix that marks a request id as accepting a payment split into several log entries. It leaves
-/// 40 random bits to distinguish a shop's sales. If an older release generates this prefix by
-/// chance, its payee refuses the split payment and the payer gets the money back.
+/// Prefix that marks a request id as single-use, and as accepting a payment split into several log
+/// entries. It leaves 40 random bits to distinguish a shop's sales. If an older release generates
+/// this prefix by chance, its payee refuses the split payment and the payer gets the money back.
 const IN_PARTS: [u8; 3] = *b"prt";
 /// Prefix that marks a request id as both reusable by many payers and accepting a payment split
 /// into several log entries.
@@ -58,6 +58,12 @@ impl RequestId {
     /// Returns whether the id is that of a reusable request.
     pub fn is_standing(&self) -> bool {
         self.0.starts_with(&STANDING)
+    }
+
+    /// Returns whether the id is that of a single-use request. An id from before release 0.1.0 may
+    /// be marked neither as this nor as [reusable](Self::is_standing).
+    pub fn is_single_use(&self) -> bool {
+        self.0.starts_with(&IN_PARTS)
     }
 }
 

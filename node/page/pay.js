@@ -19,6 +19,7 @@ import { externalFeature, memberRail } from "/page/rails.js";
 import { readsReceipts } from "/page/receipts.js";
 import { coolingOffText } from "/page/recovery-cards.js";
 import { SAME_PURCHASE_S } from "/page/sale.js";
+import { isForOneSale } from "/page/sale-match.js";
 import { Slip } from "/page/slip.js";
 import { learn } from "/page/village.js";
 import { asPayment, change } from "/page/wallet.js";
@@ -109,8 +110,9 @@ export function Confirm({ own, uri, asked, typed, balance, payments, credits, co
   const isShown = useRef(true);
   useEffect(() => () => { isShown.current = false; }, []);
   const now = bankNow(own);
-  // Codes of earlier versions do not say that they are on a wall: one that can be paid tomorrow is.
-  const [isPoster, isOver] = [asked.standing || asked.expires > now + 86_400, asked.expires < now];
+  // A code from before 0.1.0 does not say what it is: it is reusable if it can be paid tomorrow.
+  const isPoster = asked.standing || (!isForOneSale(asked) && asked.expires > now + 86_400);
+  const isOver = asked.expires < now;
   useEffect(() => { if (isPoster && !isOver) renewLink(asked, uri, now); }, []);
   const online = credits.find((it) => it.direction === "out" && it.request === asked.request);
   const paid = !isPoster && (payments.find((it) => it.id === asked.paid || (it.slot && it.request === asked.request && it.counterparty === asked.payee)) ?? online);

@@ -15,7 +15,7 @@ const ONE_SALE = "707274";
 /** An older payment is not for the purchase that is being made now. */
 export const FRESH_S = 600;
 
-/** @param {Payment} payment */
+/** @param {{ request?: string | null }} payment A payment, or a decoded request. */
 export const isForOneSale = (payment) => Boolean(payment.request?.startsWith(ONE_SALE));
 
 /** @type {(payment: { request?: string | null }, sale?: Sale | null) => boolean} Whether it pays one of the sale's own requests. */

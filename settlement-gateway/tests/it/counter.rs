@@ -1,5 +1,6 @@
 //! The customer portal's API: sign-up, payments, refunds, payment requests and attempts at abuse.
 
+mod codes;
 mod holds;
 mod purse;
 mod requests;

@@ -29,7 +29,7 @@ const ONLINE: &str = "online";
 const CHECK_TIMEOUT_MS: u64 = 2_000;
 /// How long a refresh of the account's payments makes that check unnecessary, in seconds.
 const FRESH_S: u32 = 5;
-/// The longest life of a request that the bank treats as single-use, in seconds.
+/// How far back that check reads the account's payments, in seconds.
 const SALE_S: u64 = 86_400;
 
 /// An idempotency key, locked against concurrent requests.

@@ -16,10 +16,10 @@ use hundi_ledger::money::Amount;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::request::PaymentRequest;
 
-/// Maximum lifetime of a single-use payment code.
+/// The lifetime of an ordinary sale's code, at most.
 ///
-/// Reusable codes carry a flag, except those from older wallet versions. A code that expires
-/// further ahead than this is therefore also treated as reusable, so an old reusable code looks
+/// A code's request ID says whether it is single-use or reusable, unless a wallet from before 0.1.0
+/// created it. Such a code is treated as reusable if it expires further ahead than this, so it looks
 /// single-use on its last day. The wallet uses the same threshold.
 const SALE_SECONDS: u64 = 86_400;
 /// Number of the payee's recent offline payments to search when checking whether a QR code is
@@ -32,14 +32,16 @@ const REFERENCE_PREFIX: [u8; 4] = *b"code";
 
 /// Returns the payment reference for a single-use code, or `None` for a reusable code.
 pub fn single_use_reference(app: &Service, payment_request: &PaymentRequest) -> Option<[u8; 16]> {
+    let id = &payment_request.request;
+    let is_single_use =
+        id.is_single_use() || !id.is_standing() && !is_long_lived(app, payment_request);
+    is_single_use.then(|| reference(&payment_request.payee.key, id, payment_request.amount))
+}
+
+fn is_long_lived(app: &Service, payment_request: &PaymentRequest) -> bool {
     // The payee's device set the code's expiry, so compare it with the time that devices use.
     // Against a lagging clock, every code would look long-lived and therefore reusable.
-    let now = app.clock.for_devices().now();
-    let is_single_use = !payment_request.request.is_standing()
-        && u64::from(payment_request.expires) <= now + SALE_SECONDS;
-    is_single_use.then(|| {
-        reference(&payment_request.payee.key, &payment_request.request, payment_request.amount)
-    })
+    u64::from(payment_request.expires) > app.clock.for_devices().now() + SALE_SECONDS
 }
 
 /// Derives a payment reference from a code. Codes are unsigned, so the amount is hashed in: paying
@@ -111,7 +113,12 @@ pub async fn check_not_paid_offline(
         let customer = bank.authors().get(&payee.key).map(|it| it.customer);
         Some(bank.payments(payer.or(customer)?, u64::MAX))
     });
-    let (payments, since) = (payments.await?, app.clock.now().saturating_sub(SALE_SECONDS));
+    let payments = payments.await?;
+    // A code does not say when it was created. An ordinary sale is spared the longer search.
+    let since = match is_long_lived(app, payment_request) {
+        true => 0,
+        false => app.clock.now().saturating_sub(SALE_SECONDS),
+    };
     let pays_request = move |paid: &Payment| {
         let is_unpaid = matches!(paid.entry.standing, EntryStatus::Decided(outcome)
             if !matches!(outcome, Outcome::Settled | Outcome::Contested));
@@ -153,6 +160,5 @@ pub async fn withdraw(
     request: &RequestId,
 ) -> Result<(), Problem> {
     let (sale, at) = (withdrawal_key(payee, request), app.clock.now());
-    let earlier = at.saturating_sub(2 * SALE_SECONDS);
-    app.with_db(move |db: &dyn Database| sales::withdraw(db, &sale, at, earlier)).await
+    app.with_db(move |db: &dyn Database| sales::withdraw(db, &sale, at)).await
 }

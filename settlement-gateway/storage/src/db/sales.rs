@@ -13,19 +13,11 @@ pub(crate) const TABLE: RowTable = RowTable {
 };
 
 const WITHDRAW: &str = "INSERT INTO withdrawn_sale (reference, since) VALUES ($1, $2) ON CONFLICT (reference) DO NOTHING";
-const DELETE_EXPIRED: &str = "DELETE FROM withdrawn_sale WHERE since < $1";
 const IS_WITHDRAWN: &str = "SELECT since FROM withdrawn_sale WHERE reference = $1";
 
-/// Marks a sale's payment QR code as cancelled. Also prunes cancellations from before `earlier`,
-/// whose codes have expired anyway.
-pub fn withdraw(
-    db: &dyn Database,
-    sale: &[u8; 16],
-    now: u64,
-    earlier: u64,
-) -> Result<(), StoreError> {
-    let withdraw = (WITHDRAW, vec![(*sale).into(), now.into()]);
-    db.change(&[(DELETE_EXPIRED, vec![earlier.into()]), withdraw]).map(drop)
+/// Marks a sale's payment QR code as cancelled for good, because the bank does not know its expiry.
+pub fn withdraw(db: &dyn Database, sale: &[u8; 16], now: u64) -> Result<(), StoreError> {
+    db.change(&[(WITHDRAW, vec![(*sale).into(), now.into()])]).map(drop)
 }
 
 /// Whether the seller has cancelled the sale.
