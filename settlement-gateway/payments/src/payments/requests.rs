@@ -75,6 +75,22 @@ const EXPIRES_MAX: u64 = 366 * 24 * 3_600;
 /// An unpaginated response has this many of the newest requests per account and direction, and the
 /// older ones among [`payments::open_requests`].
 const REQUESTS_MAX: u64 = 100;
+/// The most open requests, and the most open split bills, that one account sends another. It allows
+/// one a day that stays unanswered for [`EXPIRES_MAX`].
+const OPEN_PER_PAYER_MAX: u64 = 400;
+
+/// Fails if an account with `open` requests or split bills to one payer may not send another.
+pub(super) fn check_open_count(open: u64) -> Result<(), Problem> {
+    if open < OPEN_PER_PAYER_MAX {
+        return Ok(());
+    }
+    let detail = format!(
+        "you have {OPEN_PER_PAYER_MAX} open requests to one payer: withdraw one, or wait for an answer"
+    );
+    Err(Problem::conflict(detail)
+        .with_code(ErrorCode::TooMany)
+        .with_params(serde_json::json!({ "reason": "open_requests" })))
+}
 
 /// Returns the expiry time of a request created at `now`, applying the default and maximum
 /// lifetime.
@@ -140,10 +156,12 @@ async fn store(
         let detail = "an account cannot request money from itself: choose another payer";
         return Err(Problem::input(detail).with_code(ErrorCode::SameAccount));
     }
-    let made = app.clock.now();
+    let (payee, made) = (*payee, app.clock.now());
+    let open = app.with_db(move |db| payments::count_open_requests(db, &payee, &payer, made));
+    check_open_count(open.await?)?;
     let request = StoredRequest {
         id,
-        payee: *payee,
+        payee,
         payer,
         amount: amount.minor(),
         currency: row.currency.code(),
@@ -152,7 +170,7 @@ async fn store(
         expires: expiry_time(made, body.expires_s),
         state: "open".to_owned(),
     };
-    let notification = notice(app, id, &[payer, *payee], "created");
+    let notification = notice(app, id, &[payer, payee], "created");
     let stored = app.with_db(move |db| {
         if payments::request(db, &id)?.is_none() {
             deadlines::add(db, &[Deadline { at: request.expires, subject: Subject::Request, id }])?;

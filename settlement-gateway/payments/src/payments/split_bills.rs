@@ -4,7 +4,7 @@
 
 use super::execute::transfer;
 use super::pay::{decode_entries, is_shop, owns_account};
-use super::requests::{expiry_time, no_request, notice, request_state_error};
+use super::requests::{check_open_count, expiry_time, no_request, notice, request_state_error};
 use super::{payees, payment_codes};
 use crate::risk::held_payments;
 use hundi_api::customer::{Accept, MoneyRequestState, Payment, Request, SplitProgress};
@@ -115,6 +115,7 @@ async fn open(Call { app, by: me, .. }: Call, body: OpenHold) -> Result<HoldResp
         if before.is_some_and(|it| !is_party(&me, &it) && !shares_party(&it.terms, &terms)) {
             return Err(keyed::reference_used("another bill"));
         }
+        check_open_count(most_open_bills(&app, &terms).await?)?;
         match Instruction::bill(terms.clone().into()).post(&app).await? {
             Ok(Some(_)) => {
                 notify_payers(&app, &terms).await?;
@@ -127,6 +128,20 @@ async fn open(Call { app, by: me, .. }: Call, body: OpenHold) -> Result<HoldResp
             Err(error) => return Err(posting_error(error, terms.currency)),
         }
     }
+}
+
+/// Returns the most open bills that a new bill's creator has sent to any one of its other payers.
+async fn most_open_bills(app: &Service, terms: &HoldTerms) -> Result<u64, Problem> {
+    let owner = terms.owner;
+    let payers = Vec::from_iter(terms.payers.iter().map(|it| it.account).filter(|it| *it != owner));
+    let most = app.bank.ask(move |bank| {
+        let count = |payer: CustomerId| {
+            let sent = bank.holds_of(payer).filter(|it| is_bill(it) && it.terms.owner == owner);
+            sent.filter(|hold| hold.terms.payers.iter().any(|it| it.account == payer)).count()
+        };
+        payers.into_iter().map(count).max().unwrap_or(0)
+    });
+    Ok(most.await? as u64)
 }
 
 /// Whether a request with the reference of an existing bill means that bill. The members of a group

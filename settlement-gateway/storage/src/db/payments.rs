@@ -318,6 +318,19 @@ pub fn requests(
     Ok(found)
 }
 
+/// Counts the requests to pay from `payee` to `payer` that are unanswered and unexpired.
+pub fn count_open_requests(
+    db: &dyn Database,
+    payee: &CustomerId,
+    payer: &CustomerId,
+    now: u64,
+) -> Result<u64, StoreError> {
+    const COUNT: &str = "SELECT count(*) FROM money_request \
+         WHERE payer = $1 AND payee = $2 AND state = 'open' AND expires > $3";
+    let params = vec![payer.0.into(), payee.0.into(), now.into()];
+    Ok(select_one(db, &(COUNT, params), |mut row| row.number())?.unwrap_or(0))
+}
+
 /// The most open requests that an unpaginated list has per counterparty.
 pub const OPEN_EACH_MAX: u64 = 20;
 /// The most open requests that an unpaginated list has in all.

@@ -129,6 +129,46 @@ fn one_requester_neither_fills_lists_nor_hides_open_requests() {
     });
 }
 
+#[test]
+fn open_requests_and_bills_to_one_payer_are_capped() {
+    Setup::default().run(|bank, people| {
+        let (asha, from) = customer(bank, &people, "Asha", "+91 98765 43210", 0);
+        let (ravi, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
+        let (meena, other) = customer(bank, &people, "Meena", "+91 98765 43212", 0);
+        let ask = |who: &Api, payer: &str, key: u32| {
+            let body = json!({ "from": payer, "amount_minor": 7, "expires_s": 7_200 });
+            who.move_by(&key.to_string(), "/v1/requests", &body)
+        };
+        let split = |who: &Api, payer: &str, key: u32| {
+            let reference = format!("{:04x}", key + 1).repeat(8);
+            let shares = json!([{ "from": payer, "amount_minor": 7 }]);
+            who.post("/v1/holds", &json!({ "reference": reference, "to": to, "shares": shares }))
+        };
+        for key in 0..400 {
+            for (status, made) in [ask(&ravi, &from, key), split(&ravi, &from, key)] {
+                assert_eq!(status, 200, "{key}: {made}");
+            }
+            if key % 5 == 4 {
+                // This refills the rate limits.
+                advance(bank, 60);
+            }
+        }
+        for (status, refused) in [ask(&ravi, &from, 400), split(&ravi, &from, 400)] {
+            assert_eq!((status, &refused["code"]), (409, &json!("too-many")), "{refused}");
+            assert_eq!(refused["params"]["reason"], "open_requests");
+        }
+        // A retry, another payer and another requester are not refused.
+        for (who, payer, key) in [(&ravi, &from, 399), (&ravi, &other, 401), (&meena, &from, 402)] {
+            assert_eq!([ask(who, payer, key).0, split(who, payer, key).0], [200, 200], "{key}");
+        }
+        // An answered request makes room for one more, and so does an expired one.
+        assert_eq!(answer(&asha, &ask(&ravi, &from, 399).1, DECLINE).0, 200);
+        assert_eq!([403, 404].map(|key| ask(&ravi, &from, key).0), [200, 409]);
+        advance(bank, 3_600);
+        assert_eq!(ask(&ravi, &from, 405).0, 200);
+    });
+}
+
 /// In the suite `postgres-api`, the two calls go to different gateways.
 #[test]
 fn request_is_either_paid_or_ended_when_both_race() {
