@@ -157,7 +157,7 @@ async fn post_sheet(call: &Call, reference: [u8; 16], body: &IssueSheet) -> Resu
             "a sheet must have 1 to {VOUCHERS_MAX} vouchers, each with an amount above zero"
         )));
     }
-    let most = app.state.limits.of(row.currency).staff_voucher_max(row.currency).minor();
+    let most = app.state.limits.of(row.currency).instrument_max(row.currency).minor();
     if body.each_minor > most {
         return Err(Problem::input(format!(
             "a voucher can be worth {} at most, the bank's maximum for an offline payment: issue more vouchers of a smaller amount",

@@ -149,8 +149,18 @@ pub fn currency(me: &Customer) -> Result<Currency, Problem> {
     Ok(me.account(None)?.1.currency)
 }
 
-/// Returns the customer's risk score and its reasons.
+/// Returns the customer's risk score and its reasons. The amount that it allows is within both
+/// offline maximums, because a legacy app can spend its whole limit in one payment.
 pub async fn score(app: &Service, me: &Customer) -> Result<Risk, Problem> {
+    let (mut risk, currency) = (uncapped_score(app, me).await?, currency(me)?);
+    let most = app.state.limits.of(currency).instrument_max(currency);
+    risk.allowed_minor = risk.allowed_minor.min(most.minor());
+    Ok(risk)
+}
+
+/// Like [`score`], without the offline maximums. They limit what the bank issues, never what it
+/// pays: a payee may have accepted a payment before they were lowered.
+async fn uncapped_score(app: &Service, me: &Customer) -> Result<Risk, Problem> {
     let (account, row) = me.account(None)?;
     risk::render(app, *account, row.clone()).await
 }

@@ -5,7 +5,7 @@
 use crate::{
     AppAccount, CONFIRMATION_TIMEOUT, add_offline_spending, check_credited, check_not_halted,
     defer, derive_id, import, is_retryable, load_owner, lock_account, not_yours, pay, reference,
-    score,
+    uncapped_score,
 };
 use blake3::Hash;
 use ed25519_dalek::{Signature, VerifyingKey};
@@ -292,7 +292,7 @@ async fn pay_within_limit(
     }
     let advertised_limit = app_account.profile.advertised_limit(app.clock.now());
     if *batch_total + minor > advertised_limit {
-        let limit = score(app, payer).await?.allowed_minor.max(advertised_limit);
+        let limit = uncapped_score(app, payer).await?.allowed_minor.max(advertised_limit);
         let above = format!("more than the offline limit of {}", show(limit, app_account.currency));
         if minor > limit {
             return Err(

@@ -107,8 +107,16 @@ pub async fn issue(
     let gets_more = kyc_limits::guardian_payment_max(me, app_account.currency).is_none()
         && open.iter().filter(is_unspent).count() < TOKENS_MAX.1;
     let limits = app.state.limits.of(app_account.currency);
+    // The app keeps its earlier tokens, so those that it can still spend count towards the maximum.
+    let held: u64 = open
+        .iter()
+        .filter(is_unspent)
+        .filter(|it| app_account.now < issued(it) + OFFLINE_LIFETIME)
+        .map(|it| it.minor)
+        .sum();
+    let room = limits.offline_limit_max(app_account.currency).minor().saturating_sub(held);
     let sums = if gets_more {
-        split_into_denominations(limits, most, app_account.currency)
+        split_into_denominations(limits, most.min(room), app_account.currency)
     } else {
         Vec::new()
     };

@@ -244,7 +244,7 @@ pub struct Limits {
 impl Limits {
     /// Describes the amounts that are out of order, if any are.
     fn conflict(&self, currency: Currency) -> Option<String> {
-        let ([zero, one, two], [min, max]) = (self.tier_max, self.voucher_range(currency));
+        let ([zero, one, two], [min, max]) = (self.tier_max, self.own_voucher_range(currency));
         if zero > one || one > two {
             return Some(format!("{currency} tiers of {zero}, {one} and {two}"));
         }
@@ -272,14 +272,20 @@ impl Limits {
         at_most(self.payment_max(tier), currency).min(self.offline_limit_max(currency))
     }
 
-    /// Returns the largest voucher that staff can issue. A voucher is spent whole, so it is both one
-    /// payment and one instrument's limit.
-    pub fn staff_voucher_max(&self, currency: Currency) -> Amount {
+    /// Returns the lower of the two offline maximums. It bounds whatever can be spent whole in one
+    /// payment: a voucher, a token, or a legacy app's offline limit.
+    pub fn instrument_max(&self, currency: Currency) -> Amount {
         at_most(self.offline_max.into_iter().flatten().min(), currency)
     }
 
     /// Returns the minimum and maximum amount of a customer's voucher, in minor units.
     pub fn voucher_range(&self, currency: Currency) -> [u64; 2] {
+        let [min, max] = self.own_voucher_range(currency);
+        [min, max.min(self.instrument_max(currency).minor())]
+    }
+
+    /// Like [`Self::voucher_range`], without the offline maximums.
+    fn own_voucher_range(&self, currency: Currency) -> [u64; 2] {
         std::array::from_fn(|end| {
             self.voucher_minor[end].unwrap_or(self.convert_minor(VOUCHER_RANGE[end], currency))
         })

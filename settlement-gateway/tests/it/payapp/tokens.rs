@@ -1,7 +1,8 @@
 //! Issuing, spending and revoking payapp's offline payment tokens.
 
-use super::{App, ahead, at_bank, new, online, with};
+use super::{App, Bank, ahead, at_bank, new, online, with};
 use crate::events::{all, text};
+use crate::gateway::{Setup, new_home};
 use data_encoding::HEXLOWER;
 use ed25519_dalek::{Signature, VerifyingKey};
 use serde_json::{Value, json};
@@ -111,6 +112,45 @@ fn tokens_are_signed_and_funds_are_reserved_once() {
         poor.pay(&shop, 100.0);
         assert_eq!(poor.sync(&poor.blob(&shop, 200.0)), "accepted: Settled");
         assert_eq!(poor.get("/api/dashboard/user")["total_spent"], 300.0);
+    });
+}
+
+#[test]
+fn offline_maximums_limit_new_tokens_but_not_accepted_payments() {
+    let (_dir, home) = new_home();
+    let run = |limits: &str, test: &mut dyn FnMut(&Bank)| {
+        let setup = Setup::with_settings(&[("currency_limits", limits)]);
+        Setup { compat: Some("payapp"), ..setup }.run_in(
+            &home,
+            Box::new(|gateway, counter| {
+                let app = App::at(gateway.earlier.as_ref().unwrap());
+                test(&Bank { staff: gateway.api.clone(), counter, app });
+            }),
+        );
+    };
+    let mut earlier = Vec::new();
+    run("none", &mut |bank| {
+        let (asha, shop) = (bank.user("asha", 2_000), bank.shop("chai"));
+        earlier = vec![spent(&asha.tokens(None)[0], Some(&shop), 500.0), asha.blob(&shop, 500.0)];
+    });
+    run("INR.offline_payment_max = 150; INR.offline_limit_max = 400", &mut |bank| {
+        let ravi = bank.user("ravi", 2_000);
+        let sets = [0; 4].map(|_| amounts(&ravi.tokens(Some(2_000.0))));
+        assert_eq!(sets, [vec![100.0, 50.0], vec![100.0, 50.0], vec![100.0], vec![]]);
+        assert_eq!(ravi.get("/api/user/offline-limit")["limit"], 150.0);
+        assert_eq!(ravi.get("/api/tokens/risk-profile")["offline_limit"], 150.0);
+        // The tokens of the `switch` API are customers' vouchers.
+        let limits = bank.staff.read("/v1/risk/limits");
+        assert_eq!(limits["currencies"]["INR"]["voucher_max_minor"], 15_000);
+
+        let [asha, shop] =
+            ["asha@example.org", "chai@example.org"].map(|it| bank.app.login(it, "secret"));
+        assert_eq!(shop.hand_in(&earlier[0]), SETTLED);
+        assert_eq!(asha.sync(&earlier[1]), "accepted: Settled");
+        assert_eq!(bank.booked(&shop), 100_000);
+
+        crate::gateway::advance(&bank.staff, 2 * crate::gateway::DAY);
+        assert!(!ravi.tokens(None).is_empty(), "expired tokens do not count");
     });
 }
 
