@@ -340,7 +340,7 @@ async fn initialise(config: Config, clock: Clock) -> Result<Application, BuildEr
     if let Err(problem) = external::rates::open_accounts(&shared).await {
         tracing::warn!(?problem, "the exchange accounts are not open yet");
     }
-    hundi_gateway_payments::risk::currency_limits::warn_of_rupee_figures(&shared).await;
+    hundi_gateway_payments::risk::currency_limits::warn_of_unfit_defaults(&shared).await;
     if let Ok(Some(why)) = resume::halt_reason(&shared).await {
         tracing::error!("{why}");
     }

@@ -506,10 +506,11 @@ mod tests {
     use super::*;
     use hundi_gateway_runtime::config::limits::LimitSettings;
     use hundi_people::rupees;
+    use std::collections::BTreeSet;
 
     #[test]
     fn split_uses_largest_denominations_and_drops_small_remainder() {
-        let limits = LimitSettings::default().resolve(true).unwrap();
+        let limits = LimitSettings::default().resolve(true, &BTreeSet::new()).unwrap();
         let of = |minor| split_into_denominations(limits.of(rupees()), minor, rupees());
         assert_eq!(of(500_000), [100_000; 5]);
         assert_eq!(of(150_000), [100_000, 50_000]);

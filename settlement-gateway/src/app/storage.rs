@@ -186,6 +186,10 @@ pub(super) async fn resolve_limits(
     db: Arc<dyn Database>,
 ) -> Result<LimitTable, BuildError> {
     let chosen = settings.is_local;
-    let is_local = tokio::task::spawn_blocking(move || limit_defaults::are_local(&*db, chosen));
-    settings.resolve(is_local.await??).map_err(BuildError::Limits)
+    let recorded = tokio::task::spawn_blocking(move || {
+        let is_local = limit_defaults::are_local(&*db, chosen)?;
+        limit_defaults::earlier_currencies(&*db).map(|earlier| (is_local, earlier))
+    });
+    let (is_local, earlier) = recorded.await??;
+    settings.resolve(is_local, &earlier).map_err(BuildError::Limits)
 }

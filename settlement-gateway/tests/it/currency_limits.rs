@@ -147,6 +147,35 @@ fn existing_bank_keeps_its_figures_until_it_chooses() {
 }
 
 #[test]
+fn added_currency_never_gets_rupee_figures_by_default() {
+    // The limits of KYC tier 1 in shillings, dinars and dollars, in minor units.
+    for (toml, expected) in [
+        ("", [1_000_000, 30_000, 10_000]),
+        ("limit_defaults = 'local'", [1_000_000, 30_000, 10_000]),
+        ("limit_defaults = 'rupee'", [1_000_000, 10_000_000, 1_000_000]),
+        ("currency_limits.KWD.per_1000_inr = 4", [1_000_000, 40_000, 10_000]),
+    ] {
+        // An earlier release has left an account in shillings, which have no defaults either.
+        let (_dir, home) = new_home();
+        let row = AccountRow { name: "Juma".to_owned(), currency: Currency::new("KES").unwrap() };
+        keep_in_directory();
+        Sqlite::open(&db_file(&home)).unwrap().name(&[(CustomerId([7; 16]), row)]).unwrap();
+        let codes = ["KES", "KWD", "USD"];
+        let (siti, accounts) =
+            setup(&home, toml).run_at(&home, |bank, people| customer(bank, &people, &codes));
+        // A restart does not make the added currencies count as earlier ones.
+        setup(&home, toml).run_at(&home, |_, people| {
+            let siti = people.with_token(siti.token());
+            let me = siti.read("/v1/me");
+            for ((code, max), pair) in codes.into_iter().zip(expected).zip(&accounts) {
+                assert_eq!(me["limits"][code]["payment_max_minor"], max, "{toml}: {code}");
+                assert_eq!(pay(&siti, pair, max + 1).1["code"], "tier", "{toml}: {code}");
+            }
+        });
+    }
+}
+
+#[test]
 fn currency_settings_override_defaults_and_are_validated() {
     let parent = tempfile::tempdir().unwrap();
     let (dir, file) = (parent.path().join("bank"), parent.path().join("bank/gateway.toml"));
@@ -159,6 +188,7 @@ fn currency_settings_override_defaults_and_are_validated() {
         ("USD.voucher_max = -1", "\"USD.voucher_max=-1\""),
         ("KES.per_1000_inr = 0", "\"KES.per_1000_inr=0\""),
         ("USD.tier0_max = 200", "USD tiers of 200, 100 and 1000"),
+        ("KES.tier0_max = 750", "KES tiers of 750, 30 and 300 (its per_1000_inr is not set)"),
         ("USD.voucher_min = 11", "vouchers of 11.00 USD to 10.00 USD"),
     ] {
         fs::write(&file, format!("{initial}currency_limits.{entry}\n")).unwrap();
@@ -182,14 +212,14 @@ fn currency_settings_override_defaults_and_are_validated() {
         ("USD", "/limit_tiers", json!("0.4:200, 0.8:50")),
         ("USD", "/rules_above_minor/velocity", json!(3_000)),
         ("KES", "/tier_max_minor", json!([75_000, 1_500_000, 15_000_000])),
-        ("JPY", "/tier_max_minor", json!([500, 10_000, 100_000])),
+        ("JPY", "/tier_max_minor", json!([2, 30, 300])),
     ] {
         let limits = bank.read(&format!("/v1/risk/limits?currency={code}"));
         assert_eq!(limits["currencies"][code].pointer(field), Some(&expected), "{code}{field}");
     }
     let printed = command_line::command(&dir, &["risk", "limits", "jpy"]).output().unwrap();
     let printed = String::from_utf8(printed.stdout).unwrap();
-    for part in ["tier0_max             500 JPY", "currency_limits.JPY.per_1000_inr"] {
+    for part in ["tier0_max             2 JPY", "currency_limits.JPY.per_1000_inr"] {
         assert!(printed.contains(part), "{printed}");
     }
     assert_eq!(process.terminate().unwrap(), Some(0));

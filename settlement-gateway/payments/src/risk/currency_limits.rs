@@ -1,4 +1,4 @@
-//! Reports the limits in force in each currency, and warns where they are still rupee figures.
+//! Reports the limits in force in each currency, and warns where its defaults do not fit it.
 
 use super::Policy;
 use hundi_gateway_runtime::config::limits::{Limits, default_rules, to_minor_units};
@@ -33,7 +33,7 @@ struct LimitsByCurrency {
     defaults: &'static str,
     /// The limits by currency code.
     currencies: BTreeMap<String, CurrencyLimits>,
-    /// Names the currencies whose defaults are rupee figures, and the setting that changes this.
+    /// Names the currencies whose defaults do not follow their worth, and the setting to add.
     warning: Option<String>,
 }
 
@@ -124,19 +124,24 @@ pub(super) fn representative<'a>(app: &'a Service, in_use: &[Currency]) -> &'a L
 }
 
 fn warning(app: &Service, currencies: &[Currency]) -> Option<String> {
-    let limits = &app.state.limits;
-    let unscaled = currencies.iter().filter(|it| limits.of(**it).scale.is_none());
-    let codes: Vec<String> = unscaled.map(Currency::code).collect();
-    let first = codes.first()?;
-    let choice = if limits.is_local { "" } else { "limit_defaults = \"local\" or " };
-    Some(format!(
-        "the default limits for {} are rupee figures: set {choice}currency_limits.{first}.per_1000_inr in gateway.toml (docs/operating/currencies.md)",
-        codes.join(", ")
-    ))
+    let table = &app.state.limits;
+    let warn = |applies: fn(&Limits) -> bool, state: &str, choice: &str| {
+        let found = currencies.iter().filter(|it| applies(table.of(**it)));
+        let codes: Vec<String> = found.map(Currency::code).collect();
+        let first = codes.first()?;
+        Some(format!(
+            "the default limits for {} are {state}: set {choice}currency_limits.{first}.per_1000_inr in gateway.toml (docs/operating/currencies.md)",
+            codes.join(", ")
+        ))
+    };
+    let choice = if table.is_local { "" } else { "limit_defaults = \"local\" or " };
+    let unscaled = warn(|it| it.scale.is_none(), "rupee figures", choice);
+    let cautious = warn(|it| it.is_cautious, "very low", "");
+    unscaled.into_iter().chain(cautious).reduce(|first, second| format!("{first}; {second}"))
 }
 
-/// Logs a warning if the bank uses a currency whose default limits are rupee figures.
-pub async fn warn_of_rupee_figures(app: &Service) {
+/// Logs a warning if the bank uses a currency whose default limits do not follow its worth.
+pub async fn warn_of_unfit_defaults(app: &Service) {
     if let Some(text) = warning(app, &in_use(app).await.unwrap_or_default()) {
         tracing::warn!("{text}");
     }

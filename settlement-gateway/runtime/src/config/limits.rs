@@ -1,8 +1,8 @@
 //! Limits by currency: KYC tiers, offline maximums, cover, vouchers, maker-checker thresholds and risk amounts
 //! (docs/operating/currencies.md).
 //!
-//! Every default is a rupee figure, multiplied by the currency's scale if it has one. A setting for
-//! all currencies replaces the default, and a setting for one currency replaces both.
+//! Every default is a rupee figure, multiplied by the currency's scale. A setting for all currencies
+//! replaces the default, and a setting for one currency replaces both.
 
 use hundi_gateway_storage::db::risk::StoredRule;
 use hundi_ledger::money::{Amount, Currency};
@@ -12,10 +12,13 @@ use hundi_risk::flows::FlowRule;
 use hundi_risk::limit::Tiers;
 use hundi_risk::rules::{Kind, Rule};
 use hundi_service::money::{decimals, parse_amount, parse_currency, show};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The scale at which rupee figures apply unchanged.
 const RUPEE_SCALE: u32 = 1_000;
+/// The scale of a currency whose worth is unknown. It suits the most valuable currency, the Kuwaiti
+/// dinar, so no default is too high.
+const CAUTIOUS_SCALE: u32 = 3;
 /// The scale of each supported currency: a round amount that is worth about 1,000 rupees.
 const SCALES: [(&str, u32); 9] = [
     ("EUR", 10),
@@ -142,24 +145,51 @@ impl LimitSettings {
         named.filter(|(_, limit)| *limit == DayLimit::None).map(|(name, _)| name).collect()
     }
 
-    /// Computes the limits of every currency, with local or rupee defaults.
+    /// Describes limits that are out of order whichever currencies keep their rupee figures. The
+    /// gateway checks again once its database says which do.
+    pub(super) fn conflict(&self) -> Option<String> {
+        let mut fitting = self.overrides.clone();
+        fitting.retain(|currency, own| self.limits(own.clone()).conflict(*currency).is_none());
+        self.resolve(self.is_local == Some(true), &fitting.into_keys().collect()).err()
+    }
+
+    /// Computes the limits of every currency. The `earlier` currencies had rupee figures under an
+    /// earlier release, and keep them unless `is_local` and they have a default scale.
     ///
     /// # Errors
     /// Describes the first currency whose limits are out of order, counting its defaults.
-    pub fn resolve(&self, is_local: bool) -> Result<LimitTable, String> {
+    pub fn resolve(
+        &self,
+        is_local: bool,
+        earlier: &BTreeSet<Currency>,
+    ) -> Result<LimitTable, String> {
         let scales: BTreeMap<Currency, u32> = SCALES
             .into_iter()
-            .filter(|(code, _)| is_local || *code == "INR")
             .filter_map(|(code, scale)| Some((Currency::new(code).ok()?, scale)))
             .collect();
-        let own = scales.keys().chain(self.overrides.keys()).map(|&currency| {
+        let is_all_rupee = self.is_local == Some(false);
+        let unlisted = |own: Overrides| {
+            let scale = (!is_all_rupee).then_some(CAUTIOUS_SCALE);
+            Limits { is_cautious: !is_all_rupee, ..self.limits(Overrides { scale, ..own }) }
+        };
+        let own = scales.keys().chain(self.overrides.keys()).chain(earlier).map(|&currency| {
             let own = self.overrides.get(&currency).cloned().unwrap_or_default();
-            let scale = own.scale.or(scales.get(&currency).copied());
-            let limits = self.limits(Overrides { scale, ..own });
-            limits.conflict(currency).map_or(Ok((currency, limits)), Err)
+            let keeps_rupee = is_all_rupee || earlier.contains(&currency);
+            let listed = scales.get(&currency).copied();
+            let listed = listed.filter(|it| is_local || !keeps_rupee || *it == RUPEE_SCALE);
+            let limits = match own.scale.or(listed) {
+                None if !keeps_rupee => unlisted(own),
+                scale => self.limits(Overrides { scale, ..own }),
+            };
+            let hint = if limits.is_cautious { " (its per_1000_inr is not set)" } else { "" };
+            limits.conflict(currency).map_or(Ok((currency, limits)), |it| Err(it + hint))
         });
-        let own = own.collect::<Result<_, _>>()?;
-        Ok(LimitTable { is_local, own, shared: self.limits(Overrides::default()) })
+        Ok(LimitTable {
+            is_local,
+            own: own.collect::<Result<_, _>>()?,
+            unlisted: unlisted(Overrides::default()),
+            shared: self.limits(Overrides::default()),
+        })
     }
 
     fn limits(&self, own: Overrides) -> Limits {
@@ -174,6 +204,7 @@ impl LimitSettings {
         }
         Limits {
             scale,
+            is_cautious: false,
             tier_max: std::array::from_fn(|tier| {
                 own.tier_max[tier].unwrap_or(convert(TIER_MAX[tier], scale))
             }),
@@ -199,12 +230,14 @@ pub struct LimitTable {
     pub is_local: bool,
     own: BTreeMap<Currency, Limits>,
     /// The limits of a currency that has none of its own.
+    unlisted: Limits,
+    /// The rupee figures with the settings for all currencies, to show where no currency is known.
     pub shared: Limits,
 }
 
 impl LimitTable {
     pub fn of(&self, currency: Currency) -> &Limits {
-        self.own.get(&currency).unwrap_or(&self.shared)
+        self.own.get(&currency).unwrap_or(&self.unlisted)
     }
 
     /// Returns `offline_payment_max` in minor units, for each currency that has one.
@@ -221,6 +254,8 @@ impl LimitTable {
 pub struct Limits {
     /// The amount that is worth 1,000 rupees. Without one, rupee figures apply unchanged.
     pub scale: Option<u32>,
+    /// Whether `scale` only stands in for a missing `per_1000_inr`.
+    pub is_cautious: bool,
     /// Per-payment limits of KYC tiers 0 to 2.
     pub tier_max: [u64; 3],
     /// The bank's maximums for one offline payment, and for one device's offline limit.

@@ -279,7 +279,7 @@ impl Settings {
             _ if let (Some(mirror), Some(_)) = (&self.mirror, &self.database) => {
                 ("mirror", mirror.display().to_string(), "none while store is a database")
             }
-            _ if let Some(conflict) = self.limits_conflict() => {
+            _ if let Some(conflict) = self.limits.conflict() => {
                 (CURRENCY_LIMITS, conflict, "amounts in ascending order: set the others too")
             }
             _ if let Some(address) = &self.backups.offsite
@@ -300,13 +300,6 @@ impl Settings {
         };
         let given = RawSetting { place: "combined settings".to_owned(), key: key.to_owned(), text };
         Err(SettingsError(vec![InvalidSetting { given, allowed: allowed.to_owned() }]))
-    }
-
-    /// Describes limits that are out of order. Without `limit_defaults`, either kind of default may
-    /// apply, and the gateway checks again once its database says which.
-    fn limits_conflict(&self) -> Option<String> {
-        let with = |usual| self.limits.resolve(self.limits.is_local.unwrap_or(usual)).err();
-        with(false).and(with(true))
     }
 
     /// Returns the journal's storage location.
