@@ -58,6 +58,15 @@ pub fn accounts(dir: &Path, csv: &str) -> Vec<String> {
     rows.as_array().unwrap().iter().map(|it| text(&it["account"]).replace(' ', "")).collect()
 }
 
+/// Imports one row that must fail, and returns the reason.
+pub fn refusal(dir: &Path, csv: &str) -> String {
+    let args = ["--json", "import", "csv", &write(dir, "members.csv", csv), "--no-invitations"];
+    let output = command(dir, &args).output().unwrap();
+    assert_eq!(output.status.code(), Some(1), "{output:?}");
+    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+    text(&report["rows"][0]["detail"]).to_owned()
+}
+
 #[test]
 fn member_is_found_by_number_phone_village_or_relative() {
     at_a_directory(|dir, bank, _| {
@@ -119,24 +128,43 @@ fn import_sets_the_village_fills_gaps_and_names_differences() {
 }
 
 #[test]
-fn import_refuses_a_second_account_for_the_same_name_and_phone() {
+fn import_refuses_a_second_account_for_the_same_name() {
     at_a_directory(|dir, bank, public| {
         let (_, asha) = customer(bank, &public, "Asha Patil", "98765 43210", 0);
         import(dir, "member,name,phone\n1,Usha Rao,9876543211\n");
-        // Asha has the number in her login, and Usha in her details.
-        for csv in
-            ["member,name,phone\n2,ASHA PATIL,9876543210\n", "name,phone\nUsha Rao,9876543211\n"]
-        {
-            let args = ["import", "csv", &write(dir, "again.csv", csv), "--no-invitations"];
-            let output = command(dir, &args).output().unwrap();
-            let shown = String::from_utf8(output.stdout).unwrap();
-            assert!(shown.contains("has the same name"), "{shown}");
-            assert_eq!(output.status.code(), Some(1));
+        for csv in [
+            "member,name\n2,PATIL ASHA\n",
+            "name,phone\nUsha Rao,9876543211\n",
+            "member,name,phone\n11,Usha Rao,9876543211\n",
+        ] {
+            assert!(refusal(dir, csv).contains("has the same name"), "{csv}");
         }
         let named = format!("member,name,phone,hundi account\n2,Asha Patil,9876543210,{asha}\n");
         assert_eq!(import(dir, &named)["existing"], 1);
-        let others = "member,name,phone\n3,Ravi Patil,9876543210\n4,Usha Rao,9876543211\n";
+        let others = "member,name,phone\n3,Ravi Patil,9876543210\n4,Usha Rao,9876543212\n";
         assert_eq!(import(dir, others)["new"], 2);
+    });
+}
+
+#[test]
+fn corrected_phone_number_opens_no_second_account() {
+    at_a_directory(|dir, bank, _| {
+        let csv = |phone: u8, account: &str| {
+            format!("name,phone,hundi account\nAsha Patil,987654321{phone},{account}\n")
+        };
+        let asha = accounts(dir, &csv(0, "")).remove(0);
+        let not_asha = format!("not {asha}");
+        assert!(refusal(dir, &csv(1, "")).contains(&not_asha));
+        for account in [asha.as_str(), ""] {
+            assert_eq!(accounts(dir, &csv(1, account)), [asha.as_str()]);
+        }
+
+        // What admits a namesake does not admit her again with another number.
+        let namesake = accounts(dir, &csv(2, &not_asha)).remove(0);
+        assert_eq!(accounts(dir, &csv(2, &not_asha)), [namesake.as_str()]);
+        assert!(refusal(dir, &csv(3, &not_asha)).starts_with(&format!("account {namesake} ")));
+        assert!(refusal(dir, &csv(2, &asha)).contains("phone number belongs to another account"));
+        assert_eq!(bank.read("/v1/accounts")["accounts"].as_array().unwrap().len(), 2);
     });
 }
 

@@ -5,7 +5,7 @@ use crate::command_line::{command, connect, fails, init, json, lose_stores, spaw
 use crate::desk::{agree, deed, member};
 use crate::events::text;
 use crate::gateway::{DAY, advance, audited, balance, until};
-use crate::members::{MEMBERS, accounts, at_a_directory, write};
+use crate::members::{MEMBERS, accounts, at_a_directory, refusal, write};
 use data_encoding::BASE64;
 use hundi_kit::wait::wait_for;
 use serde_json::{Value, json};
@@ -323,6 +323,7 @@ fn members_imported_by_phone_keep_their_accounts_after_a_rebuild() {
     let (_process, bank) = (spawn(dir), connect(dir));
     json(dir, &["account", "rename", &all[0], "Asha"]);
     json(dir, &["account", "rename", &all[1], "Lata"]);
+    assert!(refusal(dir, "name,phone\nLata,9876543219\n").contains(&all[1]));
     // A later file adds a member number.
     assert_eq!(accounts(dir, "member,name,phone\n1,Asha,9876543210\n"), all[..1]);
     assert_eq!(accounts(dir, members), all);

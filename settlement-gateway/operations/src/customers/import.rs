@@ -4,6 +4,7 @@
 //! batch. The first commit stores what identifies a new member, so a rerun resumes at any later one.
 
 pub(crate) mod names;
+mod namesakes;
 mod plan;
 mod profile;
 
@@ -23,7 +24,6 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::rbac::Principal;
 use hundi_gateway_service::safety::recovery_records::{Fact, record_all};
 use hundi_gateway_service::{Service, audit_log, random};
-use hundi_gateway_storage::db::customer_details::PeopleByPhone;
 use hundi_gateway_storage::db::member_imports::{KEYS, STAGES, Stage, Writes};
 use hundi_gateway_storage::db::member_numbers::{self, RecordedNumber, RecordedPhone};
 use hundi_gateway_storage::db::{
@@ -35,6 +35,7 @@ use hundi_gateway_types::base::house::is_house;
 use hundi_gateway_types::dto::staff::Role::Admin;
 use hundi_journal::input::Input;
 use hundi_ledger::money::Amount;
+use namesakes::Namesakes;
 use plan::{Context, Plan};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -62,9 +63,9 @@ struct Importing(Mutex<Progress>);
 struct Progress {
     /// The requirement that all accounts are known to meet, which only a rebuild changes.
     checked: Required,
-    /// The last row of a large batch, and the phone numbers as they were before its file. Reading them
-    /// for each batch would take quadratic time.
-    unfinished: Option<(u64, PeopleByPhone)>,
+    /// The last row of a large batch, and the accounts as they were before its file. Reading them for
+    /// each batch would take quadratic time.
+    unfinished: Option<(u64, Namesakes)>,
 }
 
 /// The identifier that every open account must have, so that a row cannot miss its member's.
@@ -78,7 +79,7 @@ enum Required {
 
 impl Required {
     fn needed_for(row: &MemberRow) -> Self {
-        match (&row.account, &row.member) {
+        match (row.existing_account(), &row.member) {
             (Some(_), _) => Self::Nothing,
             (None, Some(_)) => Self::NameOrNumber,
             (None, None) => Self::Name,
@@ -117,7 +118,7 @@ async fn import(
         if !(1..=VALID_DAYS_MAX).contains(&days) {
             return Err(Problem::input(format!("`valid_days` is from 1 to {VALID_DAYS_MAX}")));
         }
-        if batch.rows.iter().any(|it| it.account.is_none()) {
+        if batch.rows.iter().any(|it| it.existing_account().is_none()) {
             link_base(&app)?;
         }
     }
@@ -137,13 +138,13 @@ async fn import(
             require_names(&app, needed).await?;
             progress.checked = needed;
         }
-        let people = match progress.unfinished.take() {
-            Some((last, people)) if batch.rows.first().is_some_and(|it| it.row > last) => people,
-            _ => app.with_db(customer_details::people_by_phone).await?,
+        let namesakes = match progress.unfinished.take() {
+            Some((last, known)) if batch.rows.first().is_some_and(|it| it.row > last) => known,
+            _ => app.with_db(Namesakes::read).await?,
         };
-        let outcome = app.run_batch(run(&app, &batch, &people)).await;
+        let outcome = app.run_batch(run(&app, &batch, &namesakes)).await;
         let last = batch.rows.last().filter(|_| batch.rows.len() >= LINKED_ROWS_MAX);
-        progress.unfinished = last.map(|it| (it.row, people));
+        progress.unfinished = last.map(|it| (it.row, namesakes));
         outcome
     });
     task.await.map_err(Problem::internal)?
@@ -185,14 +186,14 @@ async fn require_names(app: &Service, needed: Required) -> Result<(), Problem> {
 async fn run(
     app: &Service,
     batch: &MemberBatch,
-    people_by_phone: &PeopleByPhone,
+    namesakes: &Namesakes,
 ) -> Result<MemberBatchOutcome, Problem> {
     let currency = match default_currency(app).await {
         Err(problem) if problem.is_retryable() => return Err(problem),
         found => found.ok(),
     };
     let hasher = Hasher::load(app).await?;
-    let context = Context { app, batch, currency, hasher, people_by_phone };
+    let context = Context { app, batch, currency, hasher, namesakes };
     let each = Vec::from_iter(batch.rows.iter().map(|row| plan_or_reject(&context, row)));
     let planned: Vec<Result<Plan, String>> =
         stream::iter(each).buffered(CONCURRENT_ROWS).try_collect().await?;

@@ -40,7 +40,8 @@ pub struct MemberRow {
     pub savings: Option<String>,
     /// The bank's own number for the member.
     pub member: Option<String>,
-    /// An existing account, which is only linked.
+    /// An existing account, which is only linked. For a new member, `not` and the numbers of her
+    /// namesakes' accounts.
     pub account: Option<String>,
     /// A phone number for contact.
     pub phone: Option<String>,
@@ -142,6 +143,20 @@ pub struct MemberInvitation {
 pub struct PrintedInvitations {
     /// At most 1,000 IDs. The response omits those that have been replaced.
     pub ids: Vec<String>,
+}
+
+impl MemberRow {
+    /// Returns the account that the row names as the member's.
+    pub fn existing_account(&self) -> Option<&str> {
+        self.account.as_deref().filter(|_| self.excluded_accounts().is_none())
+    }
+
+    /// Returns the text after `not`, which lists accounts of other people. Unlike a mere flag, it can
+    /// stay in the file: it never excludes the account that the row has opened.
+    pub fn excluded_accounts(&self) -> Option<&str> {
+        let (word, numbers) = self.account.as_deref()?.split_at_checked("not".len())?;
+        word.eq_ignore_ascii_case("not").then_some(numbers)
+    }
 }
 
 impl MemberOutcome {

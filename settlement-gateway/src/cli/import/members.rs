@@ -67,7 +67,8 @@ pub(super) fn execute(
         row.offline_limit.clone_from(&args.limit);
     }
     let _lock = lock(client)?;
-    let invites = !args.no_invitations && sheet.rows.iter().any(|it| it.account.is_none());
+    let invites =
+        !args.no_invitations && sheet.rows.iter().any(|it| it.existing_account().is_none());
     let folder = args.paper.as_deref().unwrap_or(Path::new(FOLDER));
     let mut papers = (invites && !dry_run).then(|| Papers::open(client, folder)).transpose()?;
     let options = MemberBatch {

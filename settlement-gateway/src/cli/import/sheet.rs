@@ -161,10 +161,10 @@ fn remove_duplicates(rows: &mut Vec<MemberRow>, identity: Column) -> Vec<MemberO
     let (mut first_rows, mut clashes) = (HashMap::new(), HashMap::new());
     for it in &*rows {
         let numbers = [
-            ("savings account", it.savings.as_ref()),
-            ("member number", it.member.as_ref()),
-            ("hundi account", it.account.as_ref()),
-            ("phone number", it.phone.as_ref().filter(|_| identity == Column::Phone)),
+            ("savings account", it.savings.as_deref()),
+            ("member number", it.member.as_deref()),
+            ("hundi account", it.existing_account()),
+            ("phone number", it.phone.as_deref().filter(|_| identity == Column::Phone)),
         ];
         for (what, number) in numbers {
             let Some(number) = number else { continue };

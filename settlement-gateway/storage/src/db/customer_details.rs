@@ -127,20 +127,6 @@ pub fn by_email(db: &dyn Database, email: &str) -> Result<Option<Holder>, StoreE
     accounts_of_person(db, &person)?.first().map_or(Ok(None), |account| login(db, account))
 }
 
-/// The people whose details have each phone number.
-pub type PeopleByPhone = BTreeMap<String, Vec<Person>>;
-
-/// Indexes people by phone number. Reads all details.
-pub fn people_by_phone(db: &dyn Database) -> Result<PeopleByPhone, StoreError> {
-    let mut all = PeopleByPhone::new();
-    for (person, details) in DETAILS.rest(db, &[])? {
-        if !details.phone.is_empty() {
-            all.entry(details.phone).or_default().push(DETAILS.sized_id(person)?);
-        }
-    }
-    Ok(all)
-}
-
 /// Returns the owner of an e-mail address.
 pub fn email_owner(db: &dyn Database, email: &str) -> Result<Option<Person>, StoreError> {
     EMAILS.get(db, email.as_bytes())

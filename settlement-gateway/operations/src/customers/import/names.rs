@@ -4,6 +4,7 @@
 //! names, and a wrong link lets one take the other's savings.
 
 use hundi_service::pasted::is_invisible;
+use std::collections::BTreeSet;
 use unicode_normalization::UnicodeNormalization;
 
 /// Titles, grouped by meaning.
@@ -41,6 +42,18 @@ pub(crate) fn is_same_name(one: &str, other: &str) -> bool {
     is_surname_first(&one, &other) || is_surname_first(&other, &one)
 }
 
+/// Returns index keys for a name. Two names that [`is_same_name`] accepts share at least one.
+pub(super) fn search_keys(name: &str) -> BTreeSet<String> {
+    let (_, mut words) = words(name);
+    let mut keys = BTreeSet::from([words.concat()]);
+    if let [first, .., last] = &words[..] {
+        keys.insert(format!("{first}{last}"));
+    }
+    words.sort();
+    keys.insert(words.concat());
+    keys
+}
+
 /// Splits a name into the group of its title, and its other words.
 fn words(name: &str) -> (Option<usize>, Vec<String>) {
     let is_ignored = |it: &char| {
@@ -76,6 +89,7 @@ mod tests {
             ("श्रीमती सुनीता देवी", "सुनीता देवी"),
         ] {
             assert!(is_same_name(one, other) && is_same_name(other, one), "{one}");
+            assert!(!search_keys(one).is_disjoint(&search_keys(other)), "{one}");
         }
     }
 

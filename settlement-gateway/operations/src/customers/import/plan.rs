@@ -2,6 +2,7 @@
 //! nothing, so a dry run is exactly this.
 
 use super::names::is_same_name;
+use super::namesakes::Namesakes;
 use super::profile::Changes;
 use crate::customers::details::MEMBER_CHARS_MAX;
 use crate::customers::member_numbers::Hasher;
@@ -11,10 +12,9 @@ use hundi_gateway_payments::accounts::manage;
 use hundi_gateway_service::current_customer::find_open_account;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::{Service, random, validate};
-use hundi_gateway_storage::db::customer_details::{self, PeopleByPhone};
-use hundi_gateway_storage::db::holders::{self, Phone};
+use hundi_gateway_storage::db::holders::Phone;
 use hundi_gateway_storage::db::member_imports::{KEYS, STAGES, Stage, member_key};
-use hundi_gateway_storage::db::{InvitationId, if_migrated, invitations, notes, risk};
+use hundi_gateway_storage::db::{InvitationId, invitations, notes, risk};
 use hundi_gateway_storage::journal::AccountRow;
 use hundi_gateway_types::base::account_number::AccountNumber;
 use hundi_gateway_types::base::bounds::ACCOUNT_NAME_CHARS_MAX;
@@ -30,8 +30,6 @@ use hundi_service::pasted::quoted;
 
 /// Spreadsheets keep this many digits of a number, and turn the rest into zeros.
 const SPREADSHEET_DIGITS: usize = 15;
-/// More people than a family has. A number with more is a placeholder.
-const PEOPLE_PER_PHONE_MAX: usize = 50;
 
 pub(super) struct Context<'a> {
     pub(super) app: &'a Service,
@@ -39,7 +37,7 @@ pub(super) struct Context<'a> {
     /// The bank's only currency.
     pub(super) currency: Option<Currency>,
     pub(super) hasher: Hasher,
-    pub(super) people_by_phone: &'a PeopleByPhone,
+    pub(super) namesakes: &'a Namesakes,
 }
 
 pub(super) struct Plan {
@@ -54,7 +52,7 @@ pub(super) struct Plan {
     pub(super) restores_stage: bool,
     /// The digest of a member number that the journal may lack.
     pub(super) digest: Option<[u8; 16]>,
-    /// Likewise of the phone number of a new member who has no other number.
+    /// Likewise of the phone number of a member who has no other number.
     pub(super) phone_digest: Option<[u8; 16]>,
     pub(super) read: MemberValues,
     pub(super) changes: Changes,
@@ -109,10 +107,6 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
             let owner = links::owner(app, &savings).await?;
             (Some(savings), Some(text), owner)
         }
-        None if typed.account.is_some() && member.is_none() => {
-            let detail = "a row with a hundi account needs a savings account or member number";
-            return Err(Problem::input(detail));
-        }
         None if member.is_none() && phone.is_none() => {
             let detail = "the row needs a savings account number, member number or phone number";
             return Err(Problem::input(detail));
@@ -136,7 +130,7 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
             by_phone = by_phone.filter(|_| row.is_some_and(|it| is_same_name(&it.name, &name)));
         }
     }
-    let named = match &typed.account {
+    let named = match typed.existing_account() {
         Some(text) => Some(manage::find_open(app, text).await?.0),
         None => None,
     };
@@ -146,9 +140,11 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
     };
     let by_member = by_member.or(recovered);
     let known = named.or(owner).or(by_savings).or(by_member).or(by_phone);
-    if let Some(other) = by_member.filter(|it| Some(*it) != known) {
+    let (what, by_number) =
+        if phone_key.is_some() { ("phone", by_phone) } else { ("member", by_member) };
+    if let Some(other) = by_number.filter(|it| Some(*it) != known) {
         return Err(Problem::conflict(format!(
-            "this member number belongs to another account, {}: correct the row",
+            "this {what} number belongs to another account, {}: correct the row",
             AccountNumber::from_account(&other)
         )));
     }
@@ -209,15 +205,16 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
     let mut changes = Changes::new(&read, village);
     if known.is_some() {
         changes = app.with_db(move |db| changes.against(db, &account)).await?;
-    } else if recovered.is_none() && !read.phone.is_empty() {
-        check_no_duplicate(context, &read, row.currency).await?;
+    } else {
+        context.namesakes.check(app, (typed, &read), &row).await?;
     }
     // A number that the member's record does not show must not lead to her either.
     let member_key = member_key.filter(|it| it.account.is_some() || !changes.has_other_number);
     let is_unrecorded = !is_number_recovered
         && member_key.as_ref().is_some_and(|it| is_new || it.account.is_none());
     let digest = if is_unrecorded { context.hasher.digest(&read.member) } else { None };
-    let new_phone = phone_key.as_ref().filter(|_| is_new && recovered.is_none());
+    let new_phone =
+        phone_key.as_ref().filter(|it| (is_new || it.account.is_none()) && recovered.is_none());
     let phone_digest = new_phone.and_then(|it| context.hasher.digest_of_key(&it.text));
     let link = savings.filter(|_| owner != Some(account));
     if let Some(savings) = &link {
@@ -255,47 +252,6 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
         link,
         invite,
     })
-}
-
-/// Refuses a new member who has the name and phone number of an open account, unless a member
-/// number, savings account or currency tells them apart.
-async fn check_no_duplicate(
-    context: &Context<'_>,
-    read: &MemberValues,
-    currency: Currency,
-) -> Result<(), Problem> {
-    let sharing = context.people_by_phone.get(&read.phone).map_or(&[][..], Vec::as_slice);
-    let mut people = Vec::from_iter(sharing.iter().copied().take(PEOPLE_PER_PHONE_MAX));
-    let (phone, name, member) = (read.phone.clone(), read.name.clone(), &read.member);
-    let found = context.app.with_db(move |db| {
-        people.extend(if_migrated(holders::by_phone(db, &phone))?.map(|it| it.id));
-        let mut found = Vec::new();
-        for person in people {
-            for account in customer_details::accounts(db, &CustomerId(person))? {
-                let row = db.account(&account)?;
-                if row.is_some_and(|it| it.currency == currency && is_same_name(&it.name, &name))
-                    && notes::closed(db, &account)?.is_none()
-                {
-                    found.push((account, customer_details::for_account(db, &account)?));
-                }
-            }
-        }
-        Ok(found)
-    });
-    for (account, details) in found.await? {
-        let number = details.member_number;
-        if !number.is_empty() && !member.is_empty() && member_key(&number) != member_key(member)
-            || !read.savings.is_empty() && links::find(context.app, account).await?.is_some()
-        {
-            continue;
-        }
-        return Err(Problem::conflict(format!(
-            "account {} has the same name and phone number: put it into the column \"hundi \
-             account\", or leave out the phone number if this is somebody else",
-            AccountNumber::from_account(&account)
-        )));
-    }
-    Ok(())
 }
 
 /// Finds a savings account in the core, and checks that it is held in `name`.

@@ -1,0 +1,80 @@
+//! Keeps a row that no number leads to an account from opening a second one for the same person.
+//!
+//! A name proves neither that two people are the same nor that they differ, so the operator decides.
+
+use super::names::{is_same_name, search_keys};
+use crate::dto::members::{MemberRow, MemberValues};
+use hundi_gateway_external::external::savings::links;
+use hundi_gateway_service::Service;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_storage::db::customer_details::DetailsIndex;
+use hundi_gateway_storage::db::{Database, notes};
+use hundi_gateway_storage::journal::{AccountRow, StoreError};
+use hundi_gateway_types::base::account_number::AccountNumber;
+use hundi_gateway_types::base::house::is_house;
+use hundi_gateway_types::dto::customer_details::Details;
+use hundi_journal::account::CustomerId;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The customers' open accounts, indexed by name.
+#[derive(Debug)]
+pub(super) struct Namesakes {
+    accounts: Vec<(CustomerId, AccountRow)>,
+    /// Positions in `accounts`, by each of a name's [`search_keys`].
+    by_key: BTreeMap<String, Vec<usize>>,
+    details: DetailsIndex,
+}
+
+impl Namesakes {
+    pub(super) fn read(db: &dyn Database) -> Result<Self, StoreError> {
+        let (mut accounts, closed) = (db.accounts()?, notes::all_closed(db)?);
+        accounts.retain(|(id, _)| !is_house(id) && !closed.contains_key(id));
+        let mut by_key = BTreeMap::<String, Vec<usize>>::new();
+        for (at, (_, row)) in accounts.iter().enumerate() {
+            for key in search_keys(&row.name) {
+                by_key.entry(key).or_default().push(at);
+            }
+        }
+        Ok(Self { accounts, by_key, details: DetailsIndex::read(db)? })
+    }
+
+    /// Refuses a new account with the name and currency of an open one, unless a member number, a
+    /// savings account or the row itself tells them apart.
+    pub(super) async fn check(
+        &self,
+        app: &Service,
+        (typed, read): (&MemberRow, &MemberValues),
+        new: &AccountRow,
+    ) -> Result<(), Problem> {
+        // With the same phone number, another member number may be a corrected one.
+        let is_other = |it: &Details| {
+            !it.member_number.is_empty()
+                && !read.member.is_empty()
+                && (read.phone.is_empty() || it.phone != read.phone)
+        };
+        let mut numbers = Vec::new();
+        for at in self.candidates(&new.name) {
+            let (account, row) = &self.accounts[at];
+            if row.currency == new.currency
+                && !self.details.get(account).is_some_and(is_other)
+                && is_same_name(&row.name, &new.name)
+                && (read.savings.is_empty() || links::find(app, *account).await?.is_none())
+            {
+                numbers.push(AccountNumber::from_account(account).digits());
+            }
+        }
+        let excluded = typed.excluded_accounts().unwrap_or_default().replace(' ', "");
+        let Some(first) = numbers.iter().find(|it| !excluded.contains(it.as_str())) else {
+            return Ok(());
+        };
+        Err(Problem::conflict(format!(
+            "account {first} has the same name. If it is this member's, put its number into the \
+             column \"hundi account\". If the member has no account yet, write \"not {}\" there",
+            numbers.join(" ")
+        )))
+    }
+
+    fn candidates(&self, name: &str) -> BTreeSet<usize> {
+        search_keys(name).iter().filter_map(|it| self.by_key.get(it)).flatten().copied().collect()
+    }
+}
