@@ -2,7 +2,7 @@
 //! (docs/operating/migrate.md).
 //!
 //! Every step is idempotent. Each opening balance has a reference derived from its account, so it
-//! is posted once however often an import runs.
+//! is posted once however often an import runs. So has each correction that staff book for it.
 
 use crate::dto::imports::{
     ImportBatch, ImportOutcome, ImportStatus, ImportedNonce, ImportedToken, ImportedUser,
@@ -30,7 +30,7 @@ use hundi_journal::account::CustomerId;
 use hundi_journal::hold::EscrowId;
 use hundi_journal::input::{Input, Operation, OperationKind};
 use hundi_ledger::money::Currency;
-use hundi_service::money::{parse_currency, show};
+use hundi_service::money::{parse_currency, show, show_number};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -192,6 +192,55 @@ async fn opening_balance(app: &Service, account: CustomerId) -> Result<Option<u6
     Ok(posted.map(|(operation, _)| operation.amount.minor()))
 }
 
+/// Adds the corrections that staff have booked to an opening balance. Returns the sum, and the
+/// reference for the next correction.
+async fn corrected_balance(
+    app: &Service,
+    account: CustomerId,
+    mut minor: u64,
+) -> Result<(u64, [u8; 16]), Problem> {
+    let mut reference = opening_reference(account);
+    loop {
+        reference = derive_id("hundi 2027 imported balance correction", &reference);
+        let Some((posted, _)) = lookup::find_posted(app, reference).await? else {
+            return Ok((minor, reference));
+        };
+        let change = posted.amount.minor();
+        minor = match posted.kind {
+            OperationKind::Fund(to) if to == account => minor.saturating_add(change),
+            OperationKind::Withdraw(from) if from == account => minor.saturating_sub(change),
+            _ => minor,
+        };
+    }
+}
+
+/// Fails with the command that books the difference, unless the journal has the user's balance.
+async fn check_balance(
+    app: &Service,
+    account: CustomerId,
+    opening_minor: u64,
+    minor: u64,
+) -> Result<(), Problem> {
+    let (booked, reference) = corrected_balance(app, account, opening_minor).await?;
+    if booked == minor {
+        return Ok(());
+    }
+    let currency = currency()?;
+    let difference = show_number(booked.abs_diff(minor), currency);
+    let command = if minor > booked {
+        format!("account fund {account} {difference}")
+    } else {
+        format!("operate withdraw {difference} --account {account}")
+    };
+    let [was, is] = [booked, minor].map(|it| show(it, currency));
+    Err(Problem::conflict(format!(
+        "{was} was imported before, but the balance is now {is}: import with --skip-bad-rows, \
+         which records the new nonces, then run `hundi-gateway {command} --reference {}`",
+        CustomerId(reference)
+    ))
+    .with_code(ErrorCode::BalanceChanged))
+}
+
 /// Imports one user. A client error skips only this user, but a server error aborts the batch.
 async fn user_outcome(
     app: &Service,
@@ -250,20 +299,16 @@ async fn import_user(
     });
     let found = found.await?;
     let before = opening_balance(app, account).await?.or(found.imported.map(|it| it.minor));
+    if let Some(opening_minor) = before {
+        check_balance(app, account, opening_minor, user.balance_minor).await?;
+    }
     match before {
         None if found.has_account || EscrowId::of(&account).is_some() => {
             return Err(Problem::conflict("the bank has another account with this ID"));
         }
-        Some(minor) if minor != user.balance_minor => {
-            let [was, is] = [minor, user.balance_minor].map(|it| show(it, currency));
-            return Err(Problem::conflict(format!(
-                "{was} was imported before, but the balance is now {is}: import with \
-                 --skip-bad-rows, which records the new nonces, then book the difference by hand, \
-                 once. Later imports repeat this message"
-            ))
-            .with_code(ErrorCode::BalanceChanged));
+        Some(_) if found.is_complete => {
+            return Ok((ImportStatus::Existing, user.balance_minor, None));
         }
-        Some(minor) if found.is_complete => return Ok((ImportStatus::Existing, minor, None)),
         _ if found.is_email_taken => {
             return Err(Problem::conflict("another customer of the bank has this e-mail address"));
         }
@@ -276,8 +321,12 @@ async fn import_user(
         return Ok((ImportStatus::New, user.balance_minor, note));
     }
     let details = Details { email, phone: phone.unwrap_or_default(), ..Details::default() };
-    create(app, user, (account, AccountRow { name, currency }), details).await?;
-    Ok((ImportStatus::New, opening_balance(app, account).await?.unwrap_or(0), note))
+    // A resumed import deposits the first balance, to which the corrections add the rest.
+    let first =
+        ImportedUser { balance_minor: before.unwrap_or(user.balance_minor), ..user.clone() };
+    create(app, &first, (account, AccountRow { name, currency }), details).await?;
+    let opening_minor = opening_balance(app, account).await?.unwrap_or(0);
+    Ok((ImportStatus::New, corrected_balance(app, account, opening_minor).await?.0, note))
 }
 
 fn currency() -> Result<Currency, Problem> {

@@ -112,7 +112,7 @@ pub struct UserOutcome {
     pub user: String,
     /// Whether the user was imported.
     pub status: ImportStatus,
-    /// The opening balance in the journal, in paise.
+    /// The opening balance in the journal, with its corrections, in paise.
     pub booked_minor: u64,
     /// Whether the user is rejected because their balance has changed since an earlier import.
     #[serde(default)]

@@ -69,6 +69,13 @@ fn import(dir: &Path, source: &str, flags: &[&str]) -> (i32, Value) {
     (output.status.code().unwrap(), serde_json::from_slice(&output.stdout).unwrap())
 }
 
+/// Runs the command that a report gives for its first bad row.
+fn book_difference(dir: &Path, report: &Value) {
+    let line = report["bad_rows"][0]["detail"].as_str().unwrap().split('`').nth(1).unwrap();
+    let output = command(dir, &Vec::from_iter(line.split(' ').skip(1))).output().unwrap();
+    assert!(output.status.success(), "{line}: {output:?}");
+}
+
 /// Creates the old database: in PostgreSQL if the suite has one, otherwise in SQLite.
 async fn create_source(dir: &Path) -> String {
     let Ok(socket) = std::env::var("HUNDI_TEST_POSTGRES") else {
@@ -219,8 +226,8 @@ fn token_synced_between_two_imports_is_charged_once() {
     assert!(report["bad_rows"].to_string().contains("now 9945.00 INR"), "{report}");
     assert!(!report["warnings"].to_string().contains("rejected for good"), "{report}");
     assert_eq!(report["uncollected_minor"], 6_200);
-    let difference = json!({ "kind": "withdraw", "account": ALICE, "amount_minor": 4_000, "reference": new().replace('-', "") });
-    staff.ok("/v1/operations", &difference);
+    book_difference(&dir, &report);
+    book_difference(&dir, &report);
     let shop = App::at(&format!("http://{address}")).login("shop@demo.com", "password123");
     let item = json!({
         "token_id": LATE, "sender_id": ALICE, "receiver_id": SHOP, "amount": 40, "nonce": LATE,
@@ -229,5 +236,13 @@ fn token_synced_between_two_imports_is_charged_once() {
     let synced = shop.post("/api/sync/transactions", &json!({ "transactions": [item] }));
     assert_eq!(synced["results"][0]["status"], "settled");
     assert_eq!([ALICE, SHOP].map(|it| balance(&staff, it)), [before - 4_000, 5_510]);
+
+    // A booked difference is not reported again, but a later one is.
+    assert_eq!(import(&dir, source, &[]).0, 0);
+    old.execute_batch(&format!("UPDATE users SET balance = balance + 15 WHERE id = '{ALICE}'"))
+        .unwrap();
+    book_difference(&dir, &import(&dir, source, &["--skip-bad-rows"]).1);
+    let (status, report) = import(&dir, source, &[]);
+    assert_eq!((status, balance(&staff, ALICE)), (0, before - 2_500), "{report}");
     audited(&staff);
 }
