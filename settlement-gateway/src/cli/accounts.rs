@@ -171,7 +171,7 @@ pub(crate) enum AccountCommand {
         #[command(flatten)]
         why: AuditReason,
     },
-    /// List all accounts, with their balances and the money reserved for their devices.
+    /// List all accounts, with their balances, reserved money and debts.
     List,
     /// Find customers, in any script.
     #[command(after_help = "Examples:
@@ -336,7 +336,7 @@ pub(super) fn execute(
         }
         AccountCommand::Statement { account, from, to, before, limit } => {
             let part = format!("/statement?{}", page_query(from, to, before, limit));
-            statement(&get_subresource(client, &account, &part)?)
+            statement(&get_subresource(client, &account, &part)?, &get(client, &account)?)
         }
         AccountCommand::Payments { account, amount, from, to, before, limit } => {
             let currency = currency_of(client, &account)?;
@@ -392,8 +392,14 @@ pub(super) fn execute(
     }
 }
 
+/// Returns an account's debts, with the spent part of its advances.
+fn owed_minor(account: &Account) -> u64 {
+    account.owes_minor.saturating_add(account.advance_spent_minor)
+}
+
 fn list(accounts: &Response<Accounts>) -> Result<Report, Failure> {
-    let mut rows = vec![["Account", "Available", "Reserved", "Total", "Name"].map(str::to_owned)];
+    let mut rows =
+        vec![["Account", "Available", "Reserved", "Total", "Owes", "Name"].map(str::to_owned)];
     for row in &accounts.accounts {
         let currency = parse_currency(&row.currency).map_err(Failure::lacks)?;
         let total = row.balance_minor.checked_add(row.reserved_minor);
@@ -404,15 +410,16 @@ fn list(accounts: &Response<Accounts>) -> Result<Report, Failure> {
             show_number(row.balance_minor, currency),
             show_number(row.reserved_minor, currency),
             show(total, currency),
+            show_number(owed_minor(row), currency),
             format!("{}{closed}", row.name),
         ]);
     }
-    let [first, second, third] =
-        [1, 2, 3].map(|at| rows.iter().map(|it| it[at].len()).max().unwrap_or(0));
+    let [first, second, third, fourth] =
+        [1, 2, 3, 4].map(|at| rows.iter().map(|it| it[at].len()).max().unwrap_or(0));
     let mut shown = String::new();
-    for [id, available, reserved, total, name] in &rows {
+    for [id, available, reserved, total, owes, name] in &rows {
         shown += &format!(
-            "{id:32}  {available:>first$}  {reserved:>second$}  {total:>third$}  {name}\n"
+            "{id:32}  {available:>first$}  {reserved:>second$}  {total:>third$}  {owes:>fourth$}  {name}\n"
         );
     }
     Ok(Report::answered(shown, accounts))
@@ -473,9 +480,14 @@ fn page_query(
     format!("limit={limit}{from}{to}{before}")
 }
 
-fn statement(statement: &Response<Statement>) -> Result<Report, Failure> {
+fn statement(statement: &Response<Statement>, account: &Account) -> Result<Report, Failure> {
     let currency = parse_currency(&statement.currency).map_err(Failure::lacks)?;
-    let mut shown = String::new();
+    let mut shown = match owed_minor(account) {
+        0 => String::new(),
+        minor => {
+            format!("owes {} now, which the balances below leave out\n", show(minor, currency))
+        }
+    };
     for StatementLine { at, what, of, change_minor, balance_minor, .. } in &statement.lines {
         let at = show_moment(*at);
         let (change, balance) =

@@ -1,10 +1,11 @@
 //! Advances: the offer, the consent, the loan in any order of settlement, its bounds and its write-off.
 
 use crate::client::{Api, enrolment};
+use crate::command_line::command;
 use crate::covers::{claim, provision};
 use crate::desk::{agree, deed, member};
 use crate::devices::ask_by;
-use crate::gateway::{DAY, Setup, advance, audited, device, open, until};
+use crate::gateway::{DAY, Setup, advance, audited, device, init, open, until};
 use crate::late_payments::column;
 use crate::mail::{self, news};
 use hundi_ledger::mail::{Answer, Consent, Request};
@@ -149,6 +150,24 @@ fn supplier_settles_weeks_before_the_sales_without_a_warning() {
         let day = &bank.read(&format!("/v1/days/{today}"))["currencies"]["INR"];
         let fields = ["paid_minor", "transferred_minor", "in_minor", "out_minor"];
         assert_eq!(json!(fields.map(|it| &day[it])), json!([1_750, 0, 0, 0]));
+    });
+}
+
+#[test]
+fn account_list_and_statement_show_a_spent_advance() {
+    let parent = tempfile::tempdir().unwrap();
+    let dir = &parent.path().join("bank");
+    Setup::with_settings(&[("currency_limits", "none")]).run_at(&init(dir), |bank, people| {
+        let ((mut sita, hers), (supplier, _)) = (borrower(bank, &people, 2_000), shop(bank, 2));
+        let printed =
+            |args: &[&str]| String::from_utf8(command(dir, args).output().unwrap().stdout).unwrap();
+        assert!(!printed(&["account", "statement", &hers]).contains("owes"));
+        bank.submit(&[sita.pay_under(LENT_GRANT, &supplier, 1_400).item]);
+        let list = printed(&["account", "list"]);
+        let row = list.lines().find(|it| it.starts_with(&hers)).unwrap();
+        assert!(row.ends_with(" 0.00 INR  4.00  Sita"), "{list}");
+        let statement = printed(&["account", "statement", &hers]);
+        assert!(statement.starts_with("owes 4.00 INR now"), "{statement}");
     });
 }
 
