@@ -33,6 +33,8 @@ const BULLETIN_AGE_SECONDS_MAX: u32 = 36 * 3_600;
 
 /// A new grant's checkpoint that has not arrived in this time is not on its way.
 const CHECKPOINT_DELAY_SECONDS_MAX: u32 = 600;
+/// A grant that starts later than this from now was dated by a wrong clock. The bank allows the same.
+const EARLY_SECONDS_MAX: u32 = 3_600;
 
 /// The number of renewals without a payment after which a device is idle: a week, if it is connected.
 const IDLE_RENEWALS: usize = 14;
@@ -110,12 +112,21 @@ impl Wallet {
         if ended || clock > newest.expiry && self.has_recent_request(clock) {
             return None;
         }
-        let in_force = |grant: &Grant| clock <= grant.expiry && !left(&self.log, grant).is_zero();
+        // Away from the gateway, it is more likely that this device's clock is behind.
+        let is_misdated = |grant: &Grant| {
+            matches!(contact, Contact::Gateway { .. })
+                && grant.not_before.saturating_sub(clock) > EARLY_SECONDS_MAX
+        };
+        let in_force = |grant: &Grant| {
+            clock <= grant.expiry && !is_misdated(grant) && !left(&self.log, grant).is_zero()
+        };
         let older = older.iter().rfind(|grant| in_force(grant));
         let last = self.log.last().map_or(Serial::ENROLMENT, |last| last.serial);
         let grant = || (***newest).clone();
         if older.is_none() && !in_force(newest) {
-            return Some(Renewal::Restart(grant()));
+            // If this device's clock is the wrong one, every new grant looks misdated.
+            let is_repeat = is_misdated(newest) && self.has_recent_request(step.now());
+            return (!is_repeat).then(|| Renewal::Restart(grant()));
         }
         let age = clock.saturating_sub(newest.not_before);
         let is_due = older.is_none_or(|older| match contact {

@@ -169,6 +169,30 @@ fn fast_clock_does_not_flood_grant_requests() {
     assert_eq!(grant_requests(&world).len(), 2);
 }
 
+/// The bank's clock was two days ahead when it issued the limit, and has been corrected.
+#[test]
+fn future_dated_limit_is_replaced_at_gateway_without_flooding_requests() {
+    let mut world = World::new();
+    let (phone, relay) = (world.add(PHONE, 0), world.add_relay());
+    let gateway = world.add_filtering_gateway(1);
+    let wrong = world.now() + 48 * HOUR;
+    world.publish(phone, vec![half(&world, 1, wrong, 0), half(&world, 2, wrong, 0)]);
+    world.meet(phone, relay, 60);
+    assert_eq!(grant_requests(&world), []);
+    world.call_bank(phone, gateway);
+    assert!(matches!(grant_requests(&world)[..], [(0, 2, _)]));
+    assert_eq!(last_entry(&world).0, 1, "a close frees the money for the new limit");
+
+    let totals = [(1, HALF), (2, HALF), (3, 0), (4, 0)];
+    let checkpoint = checkpoint_up_to(&world, 1, last_entry(&world), &totals);
+    world.publish(phone, vec![half(&world, 3, wrong, 2), half(&world, 4, wrong, 2), checkpoint]);
+    world.call_bank(phone, gateway);
+    assert_eq!(grant_requests(&world).len(), 1);
+    world.pass(u64::from(13 * HOUR));
+    world.call_bank(phone, gateway);
+    assert_eq!(grant_requests(&world).len(), 2);
+}
+
 /// The owner cancels the phone's offline limit while the bank's next grant is already in transit.
 /// That grant's arrival must not restart automatic renewal.
 #[test]

@@ -505,6 +505,22 @@ fn future_dated_grants_do_not_block_renewal() {
 }
 
 #[test]
+fn closing_future_dated_grants_frees_their_money_for_renewal() {
+    let mut world = World::new();
+    world.handle(Input::Bulletin).unwrap();
+    let right = world.now;
+    world.now += 365 * 86_400;
+    let (payer, mut log) = phone(&mut world, 1, 1_000, 1_000);
+    world.now = right;
+    renew(&mut world, &payer, 1_000, true);
+    assert_eq!(live(&world, &payer), [(1, 500), (2, 500)], "they hold all the money");
+    world.submit_one(&ask(&mut log, &payer, 2, 0).item);
+    world.submit_one(&log.close(&payer).item);
+    renew(&mut world, &payer, 1_000, true);
+    assert_eq!(live(&world, &payer), [(3, 500), (4, 500)]);
+}
+
+#[test]
 fn renewal_is_deferred_while_clock_is_behind() {
     let mut world = World::new();
     world.now += 3 * 86_400;
