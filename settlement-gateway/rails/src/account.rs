@@ -14,11 +14,19 @@ pub struct Record {
     pub commission_minor: Option<u64>,
     /// Whether the money came in or went out. `None` if the reply does not say.
     pub direction: Option<Direction>,
+    /// When the payment got its status, in Unix seconds. `None` if the reply does not say.
+    pub changed_at: Option<u64>,
 }
 
 impl From<Report> for Record {
     fn from(report: Report) -> Self {
-        Self { report, charge_minor: None, commission_minor: None, direction: None }
+        Self {
+            report,
+            charge_minor: None,
+            commission_minor: None,
+            direction: None,
+            changed_at: None,
+        }
     }
 }
 
@@ -36,6 +44,8 @@ pub struct Return {
     pub status: Status,
     /// The amount, in the payment's currency. `None` if it is missing or not exact.
     pub amount_minor: Option<u64>,
+    /// When the return got its status, in Unix seconds. `None` if the reply does not say.
+    pub changed_at: Option<u64>,
     /// The provider's explanation, or empty.
     pub message: String,
 }

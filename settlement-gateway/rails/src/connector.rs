@@ -110,7 +110,8 @@ impl Connector {
             "out" => Some(Direction::Out),
             _ => None,
         };
-        Some(Record { report, charge_minor, commission_minor, direction })
+        let changed_at = payment["changed_at"].number();
+        Some(Record { report, charge_minor, commission_minor, direction, changed_at })
     }
 
     fn read_return(&self, reference: &str, row: &Json) -> Option<Return> {
@@ -124,6 +125,7 @@ impl Connector {
             },
             status: status(row)?,
             amount_minor: row["amount_minor"].number(),
+            changed_at: row["changed_at"].number(),
             message: self.api.quote(row["message"].text()),
         })
     }

@@ -365,7 +365,7 @@ impl Flutterwave {
         };
         let (charge_minor, commission_minor) =
             if status == Status::Failed { (None, None) } else { costs };
-        Record { report, charge_minor, commission_minor, direction: Some(direction) }
+        Record { charge_minor, commission_minor, direction: Some(direction), ..report.into() }
     }
 }
 

@@ -211,6 +211,7 @@ impl Adapter for Vtpass {
             charge_minor,
             commission_minor,
             direction: Some(crate::Direction::Out),
+            changed_at: None,
         }))
     }
 

@@ -154,6 +154,10 @@ impl Flutterwave {
             status,
             amount_minor: decimal::decode(amount.text(), deposit["currency"].text())
                 .map(|it| it.minor),
+            // A refund leaves the balance when it is created. A chargeback's only time is the start
+            // of the dispute.
+            changed_at: seconds(&row["created_at"])
+                .filter(|_| kind == ReturnKind::Refund && status == Status::Succeeded),
             message: self.api.quote(row["comment"].or(&row["comments"]).text()),
         }
     }

@@ -17,6 +17,7 @@ pub(super) struct Returned {
     pub(super) status: Status,
     pub(super) amount: Money,
     pub(super) created_at: u64,
+    pub(super) changed_at: u64,
 }
 
 /// A top-up or settlement.
@@ -143,7 +144,7 @@ impl Store {
         let (id, created_at) = (500_001 + count as u64, self.now());
         let record = &mut self.records[index];
         let amount = Money { minor, ..record.payment.amount.clone() };
-        let mut new = Returned { id, kind, status, amount, created_at };
+        let mut new = Returned { id, kind, status, amount, created_at, changed_at: created_at };
         let is_same = |it: &&mut Returned| it.kind == kind && kind == ReturnKind::Chargeback;
         if let Some(old) = record.returns.iter_mut().find(is_same) {
             (new.id, new.created_at) = (old.id, old.created_at);

@@ -202,6 +202,7 @@ fn render(record: &Record, behaviour: Behaviour) -> Value {
         "reference": record.payment.reference,
         "id": format!("SIM{}", record.id),
         "status": status(record.payment.status),
+        "changed_at": record.changed_at,
         "amount_minor": amount.minor,
         "currency": amount.currency,
         "charge_minor": record.charge(Provider::Connector),
@@ -217,6 +218,7 @@ fn render_return(record: &Record, returned: &Returned) -> Value {
         "id": format!("SIM{}", returned.id),
         "type": if returned.kind == ReturnKind::Refund { "refund" } else { "chargeback" },
         "status": status(returned.status),
+        "changed_at": returned.changed_at,
         "amount_minor": returned.amount.minor,
     })
 }

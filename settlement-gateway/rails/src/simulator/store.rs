@@ -19,6 +19,8 @@ pub(super) struct Record {
     /// not list.
     pub(super) is_attempted: bool,
     pub(super) is_reversed: bool,
+    /// When the payment got its status, in Unix seconds.
+    pub(super) changed_at: u64,
     /// The code of the payee's bank, or empty.
     pub(super) bank: String,
     /// The reference of the incoming payment that this payment refunds.
@@ -120,6 +122,7 @@ impl Store {
             payment,
             is_attempted: true,
             is_reversed: false,
+            changed_at: self.now(),
             bank: String::new(),
             refund_of: None,
             refusal: None,
@@ -188,7 +191,9 @@ impl Store {
     }
 
     fn set_status(&mut self, index: usize, status: Status) -> Record {
+        let now = self.now();
         let record = &mut self.records[index];
+        record.changed_at = now;
         record.is_reversed = record.payment.status == Status::Succeeded;
         (record.is_attempted, record.payment.status) = (true, status);
         if status != Status::Pending {

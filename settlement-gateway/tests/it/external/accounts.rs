@@ -1,6 +1,8 @@
 //! The bank's accounts at providers: balances, alerts, statements, and moving earlier balances.
 
-use super::{Bank, Providers, at_bank, behave, withdrawal};
+use super::books::{deposit, refresh, steps};
+use super::codes::code;
+use super::{Bank, Providers, at_bank, behave, reference, withdrawal};
 use crate::client::Api;
 use crate::desk::{agree, deed, member};
 use crate::events::text;
@@ -10,8 +12,9 @@ use hundi_gateway_runtime::config::BackOffice;
 use hundi_gateway_runtime::config::rails::Rails;
 use hundi_gateway_types::base::clock::Clock;
 use hundi_node::home::Home;
-use hundi_rails::Money;
+use hundi_qr::Scheme;
 use hundi_rails::simulator::Behaviour::Normal;
+use hundi_rails::{Money, Status};
 use serde_json::{Value, json};
 use std::path::Path;
 
@@ -214,6 +217,42 @@ fn value_date_adjusts_an_earlier_closing_balance() {
         assert_eq!(dates, [Some(first.as_str()), Some(second.as_str()), None]);
         let postings = staff.download(&format!("/v1/postings/{}.csv", today()));
         assert!(String::from_utf8(postings).unwrap().contains(&format!("Value date {first}")));
+    });
+}
+
+#[test]
+fn missed_steps_get_the_providers_value_dates() {
+    at_bank(|bank| {
+        let (staff, Providers { flutterwave, wallets, .. }) = (&bank.staff, &bank.providers);
+        let deposited = deposit(staff, flutterwave, &bank.customer(&["NGN"]));
+        let siti = bank.customer(&["MYR"]);
+        let qr = json!({ "type": "qr", "code": code(Scheme::Boost, "M123", 1_250) });
+        let [disputed, reversed] = [0; 2].map(|_| siti.reaches(&siti.pay(&qr, false), "succeeded"));
+        let start = bank.clock.now();
+        advance(staff, 3 * DAY);
+
+        // The providers act on the two days in between, and send no webhook.
+        let mut expected = Vec::new();
+        for (days, refund_minor) in [(1, 30_000), (2, 20_000)] {
+            let at = start + days * DAY;
+            flutterwave.set_clock(move || at);
+            wallets.set_clock(move || at);
+            assert!(flutterwave.refund(reference(&deposited), refund_minor));
+            assert!(match days {
+                1 => wallets.chargeback(reference(&disputed), 500, Status::Succeeded),
+                _ => wallets.settle(reference(&reversed), Status::Failed),
+            });
+            expected.push((at, "rail=flutterwave&currency=NGN", flutterwave.balance("NGN")));
+            expected.push((at, "rail=wallets&currency=MYR", wallets.balance("MYR")));
+        }
+        assert_eq!(steps(&refresh(staff, &deposited)), ["refund -30000", "refund -20000"]);
+        refresh(staff, &disputed);
+        refresh(staff, &reversed);
+        for (at, account, minor) in expected {
+            let day = &midday_zone().moment(at)[..10];
+            let all = staff.read(&format!("/v1/rail-statements?{account}&days={day}"));
+            assert_eq!(all["statements"][0]["adjusted_closing_minor"], minor, "{account} {day}");
+        }
     });
 }
 

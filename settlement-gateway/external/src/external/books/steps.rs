@@ -72,7 +72,15 @@ pub(in crate::external) async fn follow(
             return Ok(Some(Ok(observed)));
         }
         while let Some((kind, after)) = decide(state, &history.booked, &observed) {
-            match history.append(app, kind, after, None, None).await {
+            // A time outside the payment's life comes from a wrong clock.
+            let value_date = |at: Option<u64>| {
+                let at = at.filter(|it| (created_at..=app.clock.now()).contains(it));
+                super::if_earlier(app, at.map(|it| app.state.config.zone.day(it)))
+            };
+            let (part, at) = first_change(&history.booked, after, &observed);
+            let date = value_date(at);
+            let after = if date.is_some() { part } else { after };
+            match history.append(app, kind, after, None, date).await {
                 Ok(true) => {}
                 Ok(false) => return Ok(None),
                 Err(problem) if problem.has_code(ErrorCode::Closed) => break,
@@ -171,6 +179,38 @@ pub(in crate::external) fn decide(
         }
     }
     Some((BookingKind::Charge, with_costs(*booked, Some(record)))).filter(|(_, it)| it != booked)
+}
+
+/// Returns the totals after the provider's earliest change on the way from `before` to `after`, and
+/// the time of that change if the provider gives it. Each return can then have its own value date.
+fn first_change(before: &Booked, after: Booked, observed: &Observed) -> (Booked, Option<u64>) {
+    let (kind, old, new) = if before.is_paid != after.is_paid {
+        return (after, observed.record.as_ref().and_then(|it| it.changed_at));
+    } else if before.refunded_minor != after.refunded_minor {
+        (ReturnKind::Refund, before.refunded_minor, after.refunded_minor)
+    } else if before.charged_back_minor != after.charged_back_minor {
+        (ReturnKind::Chargeback, before.charged_back_minor, after.charged_back_minor)
+    } else {
+        return (after, None);
+    };
+    let status = if new > old { RailStatus::Succeeded } else { RailStatus::Failed };
+    let listed = observed.returns.iter().filter(|it| it.kind == kind && it.status == status);
+    let mut listed =
+        Vec::from_iter(listed.filter_map(|it| Some((it.changed_at, it.amount_minor?))));
+    listed.sort_by_key(|(at, _)| at.unwrap_or(u64::MAX));
+    // The books hold only totals, so the earliest returns count as booked if they add up to them.
+    let mut sum = 0_u64;
+    for &(at, minor) in &listed {
+        if new > old && sum == old && minor > 0 {
+            let total = new.min(sum.saturating_add(minor));
+            return match kind {
+                ReturnKind::Refund => (Booked { refunded_minor: total, ..after }, at),
+                ReturnKind::Chargeback => (Booked { charged_back_minor: total, ..after }, at),
+            };
+        }
+        sum = sum.saturating_add(minor);
+    }
+    (after, listed.iter().rfind(|(_, minor)| *minor == new.abs_diff(old)).and_then(|it| it.0))
 }
 
 /// A finished payment with its bookings.
