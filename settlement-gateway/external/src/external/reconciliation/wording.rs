@@ -148,7 +148,7 @@ pub(super) fn next_step(kind: RailCaseType, notes: &Notes, is_under_review: bool
             "Confirm that an operator ran the check, and that its transfers in and out cancel each other. Then close their cases, and book nothing."
         }
         UnknownToBank if is_lost(notes) => {
-            "Find the customer from the payee or payer in the provider's dashboard. If it was paid, book it under this reference as an unidentified receipt, with its charge and the customer's account: a negative amount debits a payout, a positive one credits a deposit."
+            "Find the customer from the payee or payer in the provider's dashboard. If it was paid, book it under this reference as an unidentified receipt, with its charge and the customer's account: a negative amount debits a payout, a positive one credits a deposit. To collect the bank's fee, book it under two new references: as a negative unidentified receipt with that account, and as a commission."
         }
         UnknownToBank if notes.direction == Some(Out) => {
             "Look the reference up at the provider. Book it under this reference, with its charge: as a settlement if it went to the bank's own account, or else as a loss."

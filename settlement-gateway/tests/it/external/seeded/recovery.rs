@@ -45,6 +45,16 @@ fn reconciliation_finds_payout_lost_by_restore() {
     assert!((400..500).contains(&debit(FUNDS.cast_signed() + 1)));
     assert_eq!([debit(50_000), debit(50_000)], [200; 2]);
     assert_eq!(balance(&staff, account), FUNDS - 50_000);
+
+    let mut fee = booking("flutterwave", "unidentified", -1_075, "fee-debit");
+    fee["account"] = json!(account);
+    staff.ok("/v1/rail-bookings", &fee);
+    staff.ok("/v1/rail-bookings", &booking("flutterwave", "commission", 1_075, "fee-income"));
+    assert_eq!(balance(&staff, account), FUNDS - 51_075);
+    assert_eq!(
+        debits(&staff, "NGN", ["provider:flutterwave", "provider_commission:flutterwave"]),
+        [site.providers.flutterwave.balance("NGN"), -1_075]
+    );
     assert!(site.reconcile().is_empty());
 }
 
