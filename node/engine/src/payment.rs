@@ -16,8 +16,8 @@ pub enum PaymentState {
     Delivered,
     /// The payee has accepted the payment with a signed receipt.
     Received,
-    /// The bank has paid the payee. This is final unless the bank returns the money, as after a
-    /// signed refusal.
+    /// The bank has paid the payee. This is final unless the payee refuses the payment, or the bank
+    /// returns it.
     Settled,
     /// The payee has refused the payment with a signed receipt, or the bank has returned it.
     Refused,

@@ -28,10 +28,6 @@ pub(crate) const COPIED: &str = "copied";
 pub(crate) fn reason(view: &PaymentView, is_proven: bool) -> Option<String> {
     let decided = match view.state {
         PaymentState::Delivered if view.lacks_part => Some("a part of it has not arrived yet"),
-        // The payer's bank has yet to hear of the refusal.
-        PaymentState::Settled if view.verdict == Some(PayeeVerdict::RefusedDeclined) => {
-            view.verdict.and_then(explain_payee_verdict)
-        }
         PaymentState::Contested if !is_proven && is_debt(view) => Some(OWED),
         PaymentState::Settled => return None,
         PaymentState::Refused => view.verdict.and_then(explain_payee_verdict),

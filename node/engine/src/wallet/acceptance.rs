@@ -2,11 +2,12 @@
 //! has the payee's receipt, and otherwise only after a day. The wallet therefore signs a receipt even
 //! if the bank was faster, and keeps sending it for that day.
 
+use super::Wallet;
 use super::record::Record;
-use super::{PaymentState, Wallet};
 use crate::step::Step;
 use alloc::vec::Vec;
 use hundi_ledger::id::Hash;
+use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::receipt::{PayeeVerdict, Statement};
 use hundi_ledger::replica::{Key, Replica, Shelf};
 
@@ -15,7 +16,7 @@ const CLEARING_WAIT_S: u32 = 86_400;
 
 impl Wallet {
     fn is_settled_by_other_bank(&self, record: &Record) -> bool {
-        record.state == PaymentState::Settled && record.author().bank != self.keys.author.bank
+        record.outcome == Some(Outcome::Settled) && record.author().bank != self.keys.author.bank
     }
 
     /// Returns whether the payer's bank may still be waiting for this device's acceptance.

@@ -193,9 +193,11 @@ impl Record {
     }
 
     /// Derives the payment's state from the bank's decision, the payee's acceptance or refusal, and
-    /// whether it has expired. The bank's decision takes precedence.
+    /// whether it has expired. The bank's decision takes precedence, except that a refusal undoes a
+    /// settlement: the bank returns the money once it has the receipt.
     fn derive_state(&self, lapsed: bool) -> PaymentState {
         match self.outcome {
+            Some(Outcome::Settled) if self.is_refused() => return PaymentState::Refused,
             Some(Outcome::Settled) => return PaymentState::Settled,
             Some(Outcome::Contested) => return PaymentState::Contested,
             Some(Outcome::Returned) => return PaymentState::Refused,

@@ -3,7 +3,7 @@
 
 use super::lookup::{checkpoint, holds};
 use super::record::Record;
-use super::{PaymentState, Purpose, Wallet, WalletEffect};
+use super::{Purpose, Wallet, WalletEffect};
 use crate::output::Event;
 use crate::step::Step;
 use alloc::vec::Vec;
@@ -47,7 +47,7 @@ impl Wallet {
         // payment.
         let returns = lists_returned_payment(replica, step, subject);
         let settled = returns.then(|| self.records.values()).into_iter().flatten();
-        let settled = settled.filter(|record| record.state == PaymentState::Settled);
+        let settled = settled.filter(|record| record.outcome == Some(Outcome::Settled));
         // Also revisit finished payments whose settlement deadline has passed, to delete their
         // stored entries.
         let ending = self.kept_records(author_of(subject));

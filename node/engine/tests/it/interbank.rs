@@ -85,10 +85,10 @@ fn declining_payee_learns_of_return_after_subscription_ends() {
     let id = world.pay_remotely();
     world.decide(NORTH, 1, id, Outcome::Settled);
     world.pass(2 * HOUR_S);
-    assert_eq!(world.word(PAYEE, &id), "settled");
+    assert_eq!(world.view(PAYEE, &id).outcome, Some(Outcome::Settled));
     world.decide(NORTH, 1, id, Outcome::Returned);
     world.pass(600);
-    assert_eq!(world.word(PAYEE, &id), "refused");
+    assert_eq!(world.view(PAYEE, &id).outcome, Some(Outcome::Returned));
 }
 
 #[test]

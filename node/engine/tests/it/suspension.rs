@@ -47,6 +47,28 @@ fn suspension_keeps_accepted_payment_and_allows_refund() {
 }
 
 #[test]
+fn declined_payment_is_refused_although_its_bank_settled_it() {
+    for is_settled_first in [true, false] {
+        let (mut world, payer, shop) = pair(Over::Link);
+        suspend(&mut world, shop, &[1]);
+        let request = world.request(shop, 100);
+        let id = world.pay(payer, &request);
+        world.publish(shop, world.records(1, 10_000));
+        if !is_settled_first {
+            world.run();
+        }
+        [payer, shop].into_iter().for_each(|device| world.decide(device, 1, id, Outcome::Settled));
+        world.pass(120);
+        for device in [payer, shop] {
+            let view = world.view(device, &id);
+            assert_eq!((view.state.word(), view.outcome), ("refused", Some(Outcome::Settled)));
+        }
+        assert_eq!(world.balance(shop).received_settled.minor(), 0);
+        assert!(world.try_refund(shop, id, Some(40)).is_err());
+    }
+}
+
+#[test]
 fn suspension_declines_every_part() {
     let mut world = renewal_world();
     suspend(&mut world, 1, &[1]);

@@ -163,8 +163,9 @@ impl World {
                 let Some(node) = node.filter(|_| !is_excused) else { continue };
                 let device = &self.nodes[*node as usize].device;
                 let view = device.engine.as_ref().and_then(|it| it.payment(id, &device.disk));
-                let state = view.map(|view| view.state);
-                if state != Some(PaymentState::Settled) {
+                let (state, outcome) = view.map(|view| (view.state, view.outcome)).unzip();
+                // A refused payment stays settled at the bank until its money is returned.
+                if state != Some(PaymentState::Settled) && outcome != Some(Some(Outcome::Settled)) {
                     let word = state.map_or("unknown", PaymentState::word);
                     return Some(format!("payment {id} is settled, and {word} at node {node}"));
                 }
