@@ -142,7 +142,7 @@ fn double_spender_is_frozen_and_payees_are_paid_in_order() {
 }
 
 /// Waits until the previous gateway run has closed the store in `dir`.
-fn closed(dir: &Path) {
+pub fn closed(dir: &Path) {
     hundi_kit::wait::until("the store closes", || {
         Store::open(dir, StoreOptions::default()).is_ok()
     });

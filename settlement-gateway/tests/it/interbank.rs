@@ -142,6 +142,9 @@ impl Bank {
     fn stop(&mut self) {
         self.wire.lock().unwrap().url.clear();
         self.runtime.block_on(self.running.take().unwrap().stop());
+        // Its tasks may outlive it, and still use the files that a test is about to replace.
+        let stores = ["journal", "store"].map(|it| self.dir.join(it));
+        stores.iter().filter(|it| it.is_dir()).for_each(|it| crate::api::closed(it));
     }
 
     fn start(&mut self) {

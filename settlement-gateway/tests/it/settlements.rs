@@ -274,6 +274,9 @@ async fn rebuild_does_not_count_yesterdays_sales_today() {
     });
     let shop = shop.await;
     gateway.stop().await;
+    let stores = [home.dir().join("journal"), home.store()];
+    let closing = move || stores.iter().for_each(|it| crate::api::closed(it));
+    tokio::task::spawn_blocking(closing).await.unwrap();
     std::fs::remove_dir_all(home.dir().join("journal")).unwrap();
     command_line::json(home.dir(), &["rebuild", "--from-backup", &backup]);
     command_line::json(home.dir(), &["rebuild", "--accounts", &export]);

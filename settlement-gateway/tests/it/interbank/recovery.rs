@@ -33,11 +33,7 @@ impl Bank {
             drop(fs::remove_file(self.dir.join(format!("register.sqlite{suffix}"))));
         }
         let backup = self.dir.with_extension("backup");
-        let restore = ["rebuild", "--from-backup", backup.to_str().unwrap()];
-        wait_for("the store to close", || {
-            let done = crate::command_line::command(&self.dir, &restore).output().unwrap();
-            (!String::from_utf8_lossy(&done.stderr).contains("in use")).then_some(())
-        });
+        self.command(&["rebuild", "--from-backup", backup.to_str().unwrap()]);
     }
 
     pub(super) fn reconcile(&self) -> Value {
@@ -106,7 +102,13 @@ fn cancellation_completes_a_partly_recovered_credit() {
             two.start();
             two.wire.lock().unwrap().loses_replies = vec!["pay", "status"];
             let payment = one.customer.pay(&two.payee(700), false);
-            wait_for("the credit", || (two.gain() == 700).then_some(()));
+            // The balance shows the credit before the operations file has it, but the reply waits.
+            wait_for("the lost reply", || {
+                let is_pay =
+                    |request: &[u8]| String::from_utf8_lossy(request).contains(r#"\"pay\""#);
+                two.wire.lock().unwrap().lost.iter().any(|it| is_pay(it)).then_some(())
+            });
+            assert_eq!(two.gain(), 700);
             // The payer's bank now cancels instead of resending.
             one.staff.ok("/v1/rails/bank-2/off", &json!({}));
             two.stop();
