@@ -1,4 +1,4 @@
-"""Runs the app's link parser and data key in a desktop JVM. The cases are in java/."""
+"""Runs the app's link parser, shared files and data key in a desktop JVM. The cases are in java/."""
 
 import os
 import subprocess
@@ -44,6 +44,9 @@ class JavaTest(unittest.TestCase):
 
     def test_links(self) -> None:
         self.run_cases("Links", {})
+
+    def test_shared_files_are_deleted_after_15_minutes(self) -> None:
+        self.run_cases("SharedFiles", {})
 
     def test_an_existing_data_key_is_never_replaced(self) -> None:
         self.run_cases("DataKey", DATA_KEY_FAKES)

@@ -61,6 +61,7 @@ public final class App extends Application implements Bridge.Listener {
         node = new Node(this);
         speech = new Speech(this);
         Notifications.createChannels(this);
+        ShareProvider.cleanUp(this);
     }
 
     @Override

@@ -12,14 +12,10 @@ import android.webkit.MimeTypeMap;
 import java.io.File;
 import java.io.FileNotFoundException;
 import java.io.IOException;
-import java.nio.file.DirectoryStream;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
-import java.util.UUID;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.regex.Pattern;
 
 /** Lets the app chosen in the share sheet read one file, at {@code content://AUTHORITY/RANDOM_ID/NAME}. */
@@ -28,7 +24,8 @@ public final class ShareProvider extends ContentProvider {
 
     private static final Pattern ID = Pattern.compile("[0-9a-f-]{36}");
     private static final String[] COLUMNS = {OpenableColumns.DISPLAY_NAME, OpenableColumns.SIZE};
-    private static final long KEEP_MS = TimeUnit.DAYS.toMillis(1);
+    private static final long RETRY_MS = 60_000;
+    private static final AtomicBoolean RETRY_PENDING = new AtomicBoolean();
 
     static String authority(Context context) {
         return context.getPackageName() + ".share";
@@ -44,18 +41,38 @@ public final class ShareProvider extends ContentProvider {
         return Objects.toString(MimeTypeMap.getSingleton().getMimeTypeFromExtension(extension), BINARY);
     }
 
-    /** Stores a file for sharing, and deletes expired ones. Blocks. */
-    static Uri publish(Context context, String name, byte[] bytes) throws IOException {
-        Path directory = Files.createDirectories(directory(context).toPath());
-        try (DirectoryStream<Path> files = Files.newDirectoryStream(directory)) {
-            for (Path file : files) {
-                if (System.currentTimeMillis() - file.toFile().lastModified() > KEEP_MS) {
-                    Files.deleteIfExists(file);
+    /** Deletes expired files in the background, and repeats that until none is left. */
+    static void cleanUp(Context context) {
+        final Context app = context.getApplicationContext();
+        App.BACKGROUND.execute(new Runnable() {
+            @Override
+            public void run() {
+                if (SharedFiles.deleteExpired(directory(app), System.currentTimeMillis())
+                        && !RETRY_PENDING.getAndSet(true)) {
+                    cleanUpLater(app);
                 }
             }
+        });
+    }
+
+    private static void cleanUpLater(final Context app) {
+        App.MAIN.postDelayed(new Runnable() {
+            @Override
+            public void run() {
+                RETRY_PENDING.set(false);
+                cleanUp(app);
+            }
+        }, RETRY_MS);
+    }
+
+    /** Stores a file for sharing, until it expires. Blocks. */
+    static Uri publish(Context context, String name, byte[] bytes) throws IOException {
+        String id;
+        try {
+            id = SharedFiles.add(directory(context), bytes);
+        } finally {
+            cleanUp(context);
         }
-        String id = UUID.randomUUID().toString();
-        Files.write(directory.resolve(id), bytes);
         return Uri.parse("content://" + authority(context) + "/" + id + "/" + Uri.encode(safeName(name)));
     }
 

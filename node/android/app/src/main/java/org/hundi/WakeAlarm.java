@@ -31,6 +31,7 @@ public final class WakeAlarm extends BroadcastReceiver {
     public void onReceive(Context context, Intent intent) {
         App app = App.of(context);
         app.node.runRound();
+        ShareProvider.cleanUp(app);
         if (!MeshService.isRunning()) {
             MeshService.start(app);
         }
