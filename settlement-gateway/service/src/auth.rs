@@ -6,5 +6,6 @@ pub mod customer_login;
 pub mod issuers;
 pub mod passkeys;
 pub mod passwords;
+pub mod recent_login;
 pub mod staff;
 pub mod staff_login;

@@ -89,6 +89,8 @@ pub struct Customer {
     /// Whether the session was authenticated by a password, passkey or bank-issued link. A device
     /// key alone is weaker, because the device may be lost or stolen.
     pub is_owner: bool,
+    /// Whether the session belongs to a browser whose QR code the customer has scanned.
+    pub is_qr_login: bool,
     /// The account holder's record. `None` for customers who can only log in with a device key.
     pub holder: Option<Holder>,
     /// Open accounts, with the primary account first. An API key may be limited to some of them.

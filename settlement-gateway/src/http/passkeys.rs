@@ -7,8 +7,8 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::{Extension, Json};
 use hundi_api::customer::ActiveStatus;
 use hundi_gateway_service::auth::passkeys::Passkeys;
-use hundi_gateway_service::auth::passwords;
 use hundi_gateway_service::auth::staff_login::revoke_sessions;
+use hundi_gateway_service::auth::{passwords, recent_login};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::input::{Body, QueryResult, query_params};
 use hundi_gateway_service::paging::{Page, Paged, paged};
@@ -152,12 +152,16 @@ async fn load_passkeys(app: &Service, user_key: String) -> Result<Vec<StoredPass
     app.with_db(move |db| passkeys::for_user(db, &user_key)).await
 }
 
-/// Starts passkey registration and returns the challenge for the browser.
+/// Starts passkey registration and returns the challenge for the browser. Only this step needs a
+/// recent login, because the challenge is secret and short-lived.
 pub(crate) async fn start_registration<D: ListenerState>(
     State(listener): State<Arc<D>>,
     Extension(me): CurrentOwner,
+    headers: HeaderMap,
 ) -> Result<Json<PasskeyChallenge>, Problem> {
     let (verifier, me) = (listener.passkeys().verifier()?, require_owner(me)?);
+    let token = blake3::hash(guard::bearer(&headers).unwrap_or_default().as_bytes());
+    recent_login::require_session(listener.app(), token).await?;
     let stored = load_passkeys(listener.app(), me.user_key.clone()).await?;
     if stored.len() >= PASSKEYS_MAX {
         let detail = format!("you have {PASSKEYS_MAX} passkeys: remove one first");

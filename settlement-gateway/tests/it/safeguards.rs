@@ -4,8 +4,9 @@ use crate::client::Api;
 use crate::counter::{PASSWORD, customer};
 use crate::desk::{agree, deed, member};
 use crate::events::text;
-use crate::gateway::{at_a_bank, balance, device, open};
+use crate::gateway::{advance, at_a_bank, balance, device, open};
 use crate::passkeys::{self, Device};
+use crate::policy::{caps, link};
 use serde_json::{Value, json};
 
 /// Returns a client with a new API key of `owner` that has all scopes, and the key's path.
@@ -231,6 +232,68 @@ fn customer_logs_out_of_one_session_or_of_all() {
         assert_eq!(statuses(), [401, 200, 200]);
         assert_eq!(portal.upload("/v1/logins/end", b"").0, 200);
         assert_eq!(statuses(), [401; 3]);
+    });
+}
+
+#[test]
+fn lasting_access_needs_a_recent_login() {
+    at_a_bank(|bank, people| {
+        let [(asha, hers), (ravi, his), (tara, third)] =
+            [("Asha", "98765 43210"), ("Ravi", "98765 43211"), ("Tara", "98765 43212")]
+                .map(|(name, phone)| customer(bank, &people, name, phone, 0));
+        let (clerk, empty) = (member(bank, "meera", "support"), json!({}));
+        let (program, key) = all_scopes(&asha);
+        let delegation = link("delegations", &asha, (&ravi, &his), &caps(100, 100));
+        let delegation = format!("/v1/delegations/{delegation}");
+        let guardian = tara.ok("/v1/minors", &json!({ "to": hers, "policy": caps(100, 100) }));
+        let consent = json!({ "role": "owner", "with": his, "scope": "lines", "purpose": "Budget", "days": 9, "history_months": 1 });
+        let requests = [
+            ("/v1/passkeys/challenge".to_owned(), empty.clone()),
+            ("/v1/keys".to_owned(), json!({ "name": "Till", "rights": ["read"] })),
+            (format!("{key}/rotate"), empty.clone()),
+            ("/v1/consents".to_owned(), consent),
+            ("/v1/delegations".to_owned(), json!({ "to": third, "policy": caps(100, 100) })),
+            (format!("{delegation}/resume"), empty.clone()),
+            (format!("/v1/minors/{}/accept", text(&guardian["id"])), empty.clone()),
+        ];
+        let refused = |api: &Api, path: &str, body: &Value| {
+            let (status, problem) = api.post(path, body);
+            assert_eq!((status, &problem["code"]), (403, &json!("login-again")), "{path}");
+        };
+
+        advance(bank, 16 * 60);
+        // An old session can still take access away.
+        asha.ok(&format!("{delegation}/suspend"), &empty);
+        for (path, body) in &requests {
+            refused(&asha, path, body);
+        }
+        refused(&ravi, &format!("{delegation}/offline-key"), &empty);
+        refused(&clerk, "/v1/passkeys/challenge", &empty);
+        // An API key needs no login, so it gets as far as the check of the URL.
+        let hook = json!({ "url": "no address" });
+        refused(&asha, "/v1/webhooks", &hook);
+        assert_eq!(program.post("/v1/webhooks", &hook).1["code"], "url");
+
+        let login =
+            people.ok("/v1/logins", &json!({ "phone": "98765 43210", "password": PASSWORD }));
+        let again = people.with_token(text(&login["token"]));
+        for (path, body) in &requests {
+            again.ok(path, body);
+        }
+    });
+}
+
+#[test]
+fn qr_login_cannot_invite_a_delegate() {
+    at_a_bank(|bank, people| {
+        let [(phone, _), (_, his)] =
+            [("Asha", 11), ("Ravi", 12)].map(|(name, seed)| open(bank, name, seed, 100, 1));
+        let made = people.ok("/v1/logins/code", &json!({}));
+        people.ok("/v1/account/login", &people.question(&phone, text(&made["code"])));
+        let laptop = people.with_token(text(&made["token"]));
+        let invitation = json!({ "to": his, "policy": caps(100, 100) });
+        assert_eq!(laptop.post("/v1/delegations", &invitation).1["code"], "login-again");
+        assert_eq!(people.log_in(&phone).ok("/v1/delegations", &invitation)["status"], "invited");
     });
 }
 

@@ -23,7 +23,7 @@ export async function request(path, order, mayRetry = true) {
     return await ask("/v1/counter", { path, token, order });
   } catch (/** @type {any} */ error) {
     session = undefined;
-    if (error.status === 401 && mayRetry) return request(path, order, false);
+    if ((error.status === 401 || error.code === "login-again") && mayRetry) return request(path, order, false);
     throw error;
   }
 }

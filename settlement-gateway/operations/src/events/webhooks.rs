@@ -7,6 +7,7 @@ use hundi_gateway_payments::accounts::manage;
 use hundi_gateway_payments::payments::pay::owns_account;
 use hundi_gateway_service::auth::api_keys::{caller_key, forbid_staff};
 use hundi_gateway_service::auth::issuers::Issuer;
+use hundi_gateway_service::auth::recent_login;
 use hundi_gateway_service::command::{
     Call, Caller, Command, NoParams, act, change, find_page, read,
 };
@@ -91,6 +92,9 @@ async fn add<By: Caller>(
     body: AddWebhook,
 ) -> Result<Webhook, Problem> {
     forbid_staff(&by, "webhook add")?;
+    if let Some(me) = by.customer() {
+        recent_login::require(&app, me).await?;
+    }
     let (who, id, url) = (caller_key(&by), CustomerId(random()?), pasted(&body.url).to_owned());
     let refused = |why| Problem::input(why).with_code(ErrorCode::Url);
     webhook_client::validate_url(&url, app.outbound.networks(&who)).map_err(refused)?;

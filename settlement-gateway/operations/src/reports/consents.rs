@@ -6,6 +6,7 @@
 use hundi_api::Done;
 use hundi_gateway_payments::payments::aliases::single_use;
 use hundi_gateway_payments::payments::payees;
+use hundi_gateway_service::auth::recent_login;
 use hundi_gateway_service::command::{act, change, read_page};
 use hundi_gateway_service::current_customer::AccessLevel::Authenticated;
 use hundi_gateway_service::current_customer::{Call, Command, Customer};
@@ -318,6 +319,7 @@ async fn shared_accounts(
             "a customer with a guardian cannot share statements: ask your guardian for a copy";
         return Err(Problem::forbidden(detail).with_code(ErrorCode::HasGuardian));
     }
+    recent_login::require(app, me).await?;
     choose_accounts(me, chosen)
 }
 

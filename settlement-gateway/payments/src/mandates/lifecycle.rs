@@ -6,6 +6,7 @@ use super::{find_own, list, load, load_all, render, require_role};
 use crate::offline::supervised;
 use crate::payments::payees::resolve_payee;
 use crate::policy::changes;
+use hundi_gateway_service::auth::recent_login;
 use hundi_gateway_service::command::{NoParams, act, change, find_page, read};
 use hundi_gateway_service::current_customer::AccessLevel::Authenticated;
 use hundi_gateway_service::current_customer::{Call, Command, Customer};
@@ -154,6 +155,9 @@ async fn invite(
         let detail =
             format!("you have already invited {}: change that policy instead", theirs.name);
         return Err(Problem::conflict(detail).with_code(ErrorCode::MandateExists));
+    }
+    if kind == Delegation {
+        recent_login::require(&app, &me).await?;
     }
     let mut received = load_all(&app, vec![spender]).await?;
     received.retain(|(it, role)| *role == Role::Spender && it.is_open(now));
@@ -308,6 +312,10 @@ async fn transition(
         Change::Accepted if kind == Minor => check_can_be_ward(&app, &me, &mandate).await?,
         Change::Resumed | Change::Policy(_) => check_may_grant(&app, &me)?,
         _ => {}
+    }
+    // These give another person lasting access to the caller's account.
+    if matches!((kind, &change), (Delegation, Change::Resumed) | (Minor, Change::Accepted)) {
+        recent_login::require(&app, &me).await?;
     }
     changes::record(&app, &mandate, change).await?;
     if let Err(problem) = supervised::reconcile(&app, mandate.id, true).await {

@@ -6,6 +6,7 @@ use crate::offline::supervised;
 use crate::policy::offline_funds::{OfflineFunds, own_devices};
 use crate::risk::auto_limits::load_limits;
 use data_encoding::BASE32_NOPAD;
+use hundi_gateway_service::auth::recent_login;
 use hundi_gateway_service::command::act;
 use hundi_gateway_service::current_customer::AccessLevel::Authenticated;
 use hundi_gateway_service::current_customer::{Call, Command};
@@ -46,6 +47,7 @@ async fn invite(Call { app, by: me, at: id, .. }: Call) -> Result<KeyInvitationR
     let (mandate, role) = find_own(&app, &me, Kind::Delegation, &id).await?;
     require_role(role, Role::Spender)?;
     app.cache.check_update_rate(&me.key)?;
+    recent_login::require(&app, &me).await?;
     check_may_enrol(&app, &mandate).await?;
     let (secret, expires) = (random()?, app.clock.now().saturating_add(INVITATION_SECONDS));
     let invitation = KeyInvitation { mandate: mandate.id, expires, key: None };

@@ -2,6 +2,7 @@
 //! hashes of the secrets are stored.
 
 use super::issuers::Issuer;
+use super::recent_login;
 use crate::command::{Call, Caller, Command, NoParams, act, change, find_page};
 use crate::current_customer::Customer;
 use crate::error::Problem;
@@ -187,6 +188,9 @@ async fn add<By: Caller>(
     mut body: AddKey,
 ) -> Result<KeyResponse, Problem> {
     forbid_staff(&by, "api-key add")?;
+    if let Some(me) = by.customer() {
+        recent_login::require(&app, me).await?;
+    }
     body.rights.sort();
     body.rights.dedup();
     if body.rights.is_empty() {
@@ -259,6 +263,9 @@ async fn rotate<By: Caller>(
     body: RotateKey,
 ) -> Result<KeyResponse, Problem> {
     forbid_staff(&by, "api-key rotate")?;
+    if let Some(me) = by.customer() {
+        recent_login::require(&app, me).await?;
+    }
     let overlap = bounded_duration(body.overlap_s, OVERLAP, "overlap_s")?;
     loop {
         let (id, stored) = find_key(&app, &caller_key(&by), &at).await?;

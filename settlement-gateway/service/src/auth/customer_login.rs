@@ -91,8 +91,8 @@ pub async fn authenticate_token(
     let of_key = token.starts_with(api_keys::PREFIX).then(|| token.to_owned());
     let refused = if of_key.is_some() { api_keys::invalid_key } else { unknown };
     let hash = blake3::hash(token.as_bytes());
-    let token =
-        *if token.starts_with(QR_LOGIN_PREFIX) { qr_session_hash(&hash) } else { hash }.as_bytes();
+    let is_qr_login = token.starts_with(QR_LOGIN_PREFIX);
+    let token = *if is_qr_login { qr_session_hash(&hash) } else { hash }.as_bytes();
     let generation = app.state.cache_generation();
     if let Some((known, customer)) = app.cache.sessions.get(&token)
         && known == generation
@@ -118,7 +118,7 @@ pub async fn authenticate_token(
             return Ok(None);
         }
         let Some(customer) = load_customer(db, key, now)? else { return Ok(None) };
-        let mut customer = Customer { login: token, is_owner, ..customer };
+        let mut customer = Customer { login: token, is_owner, is_qr_login, ..customer };
         if is_owner || api_key.is_some() {
             customer.restrictions.cooling_off_until = None;
         }
@@ -170,6 +170,7 @@ pub fn load_customer(
         key,
         login: TokenHash::default(),
         is_owner: false,
+        is_qr_login: false,
         holder,
         accounts,
         closed,

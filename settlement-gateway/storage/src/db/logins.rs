@@ -42,6 +42,7 @@ const CHANGE: &str = "INSERT INTO password (hash, who) VALUES ($1, $2) \
      ON CONFLICT (who) DO UPDATE SET hash = excluded.hash";
 const LOG_IN: &str = "INSERT INTO login (token, who, began, ends) VALUES ($1, $2, $3, $4) ON CONFLICT (token) DO NOTHING";
 const LOGGED_IN: &str = "SELECT who, ends FROM login WHERE token = $1 AND ends > $2";
+const BEGAN: &str = "SELECT began FROM login WHERE token = $1";
 const EXTEND: &str = "UPDATE login SET ends = $1 WHERE token = $2 AND ends - began >= $3";
 const REHASH: &str = "UPDATE password SET hash = $1 WHERE who = $2 AND hash = $3";
 const LOG_OUT: &str = "DELETE FROM login WHERE token = $1";
@@ -139,6 +140,11 @@ pub fn find_session(
 ) -> Result<Option<(String, u64)>, StoreError> {
     let read = |mut row: Columns| Some((row.text()?, row.number()?));
     select_one(db, &(LOGGED_IN, vec![(*token.as_bytes()).into(), now.into()]), read)
+}
+
+/// Returns the time of the login that started a session.
+pub fn session_start(db: &dyn Database, token: Hash) -> Result<Option<u64>, StoreError> {
+    select_one(db, &(BEGAN, vec![(*token.as_bytes()).into()]), |mut row| row.number())
 }
 
 /// Restarts a session's lifetime, unless it was revoked or issued with a shorter lifetime.

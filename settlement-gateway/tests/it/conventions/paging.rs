@@ -3,6 +3,7 @@
 
 use super::document::{STANDARD, lists};
 use crate::client::Api;
+use crate::counter::PASSWORD;
 use crate::desk::{deed, member};
 use crate::events::text;
 use crate::external::{Bank, Customer, at_bank};
@@ -171,6 +172,8 @@ fn every_list_gives_the_same_items_page_by_page() {
         let opened = own.read(&account)["created_at"].take();
         assert!(opened.as_u64().unwrap() <= key["made"].as_u64().unwrap());
         advance(&bank.staff, DAY);
+        let login = json!({ "phone": "+2348035550001", "password": PASSWORD });
+        let own = own.with_token(text(&bank.public.ok("/v1/logins", &login)["token"]));
         let rotated = own.ok(&format!("/v1/keys/{}/rotate", text(&key["id"])), &json!({}));
         assert_ne!(rotated["made"], key["made"]);
         assert_eq!(

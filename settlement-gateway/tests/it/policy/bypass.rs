@@ -326,6 +326,9 @@ fn no_payment_route_bypasses_spending_policy() {
                     user.app = bank.compat.login(&user.email, "secret");
                 }
             }
+            let login = json!({ "phone": world.parent.email, "password": "secret" });
+            let login = bank.public.ok("/v1/logins", &login);
+            world.parent.api = bank.public.with_token(text(&login["token"]));
             let models = [("minors", &world.guardianship), ("delegations", &world.delegation)].map(
                 |(kind, id)| {
                     let (model, parent) = (Model::random(&mut rng), &world.parent.api);

@@ -219,6 +219,8 @@ pub enum ErrorCode {
     LinkProcessing,
     /// The login is locked after too many wrong passwords.
     Locked,
+    /// The request needs a login in the last 15 minutes, and not by QR code. Log in again.
+    LoginAgain,
     /// A delegation or guardianship with this customer already exists.
     MandateExists,
     /// The state of the delegation or guardianship does not allow this. Reload it.
