@@ -10,6 +10,7 @@ use hundi_gateway_runtime::recovery::encrypted;
 use hundi_gateway_types::base::clock::Clock;
 use hundi_kit::files::write_stub_wallet;
 use hundi_kit::process::Process;
+use hundi_ledger::record::item::Item;
 use serde_json::{Value, json};
 use std::fs;
 use std::path::PathBuf;
@@ -177,6 +178,47 @@ fn restore_recovers_grants_issued_after_backup() {
     assert_ne!(api.submit(&[paid])[0]["verdict"], "rejected");
     assert_eq!((held(&api), &api.read("/v1/status")["stopped"]), ([200, 790], &json!(false)));
     assert_eq!(process.terminate().unwrap(), Some(0));
+}
+
+#[test]
+fn rebuild_funds_a_lost_grant_that_only_the_halt_recorded() {
+    let (parent, dir) = crate::command_line::new_bank();
+    let (old, file) = (parent.path().join("old"), parent.path().join("records"));
+    let process = spawn_with(&dir, &[], &[]);
+    let (mut asha, account) = open(&connect(&dir), "Asha", 1, 1_000, 100);
+    let (stall, takings) = open(&connect(&dir), "the stall", 2, 100, 60);
+    assert_eq!(process.terminate().unwrap(), Some(0));
+    copy(&dir, &old);
+    let process = spawn_with(&dir, &[], &[]);
+    let more = json!({ "account": account, "author": asha.author.to_string(), "limit_minor": 700 });
+    assert_eq!(connect(&dir).ok("/v1/grants", &more)["serial"], 2);
+    let network = hundi_node::home::read_genesis(&dir.join("genesis")).unwrap().id();
+    let grants = || {
+        json(&dir, &["records", "--all", file.to_str().unwrap()]);
+        let mut items = hundi_node::container::read_file(&file).unwrap().items;
+        items.retain(
+            |it| matches!(Item::decode(&network, it), Ok(Item::Grant(it)) if it.serial.0 == 2),
+        );
+        items
+    };
+    hundi_kit::wait::until("the grant is published", || !grants().is_empty());
+    let grants = grants();
+    assert_eq!(process.terminate().unwrap(), Some(0));
+
+    copy(&old, &dir);
+    let (process, api) = (spawn_with(&dir, &[], &[]), connect(&dir));
+    api.submit(&grants);
+    api.ok("/v1/resume", &json!({ "lost": api.read("/v1/status")["newer"]["number"] }));
+    let sale = [asha.pay_under(2, &stall, 10).item];
+    assert_eq!(api.submit(&sale)[0]["reason"], "grant_unknown");
+    let has_task = |api: &Api| api.read("/v1/restore-tasks").to_string().contains("its grants");
+    assert!(has_task(&api));
+    assert_eq!(process.terminate().unwrap(), Some(0));
+
+    json(&dir, &["rebuild"]);
+    let (_process, api) = (spawn_with(&dir, &[], &[]), connect(&dir));
+    assert_eq!(api.submit(&sale)[0]["verdict"], "accepted");
+    assert_eq!((balance(&api, &takings), has_task(&api)), (50, false));
 }
 
 #[test]

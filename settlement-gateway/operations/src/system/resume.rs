@@ -16,7 +16,9 @@ use hundi_gateway_storage::stale_marker::{self, StaleJournal};
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::dto::staff::Role::Admin;
 use hundi_gateway_types::dto::status::{self, Resume};
+use hundi_journal::bank::Bank;
 use hundi_journal::input::Input;
+use hundi_ledger::record::item::Item;
 use hundi_node_runtime::api::openapi::describe_operation;
 use std::sync::OnceLock;
 
@@ -93,6 +95,15 @@ pub async fn halt_reason(app: &Service) -> Result<Option<String>, Problem> {
     Ok(stale.or_else(|| is_stopped.then(copied)))
 }
 
+/// Lists what staff must do after a halted bank has accepted a loss.
+fn tasks_after_loss(bank: &Bank) -> Vec<tasks::Task> {
+    let network = bank.network().id();
+    let mut records = bank.fault().into_iter().flat_map(|it| it.records.values());
+    let lacks_grant = records.any(|it| matches!(Item::decode(&network, it), Ok(Item::Grant(_))));
+    let grants = lacks_grant.then(tasks::unfunded_grants);
+    tasks::clearing_files(bank).into_iter().chain(grants).collect()
+}
+
 pub(crate) async fn resume(
     Call { app, .. }: Call,
     Resume { lost }: Resume,
@@ -112,8 +123,8 @@ pub(crate) async fn resume(
         // events; it is empty here, so the record is harmless if resuming fails below.
         let recovery = Recovery { first: events + 1, last: events, since, resumed_at: went_on };
         app.with_db(move |db| if_migrated(recoveries::save(db, &recovery))).await?;
-        let task = app.bank.ask(tasks::clearing_files).await?;
-        app.with_db(move |db| if_migrated(tasks::save(db, task.as_slice()))).await?;
+        let left = app.bank.ask(tasks_after_loss).await?;
+        app.with_db(move |db| if_migrated(tasks::save(db, &left))).await?;
         app.with_db(stale_marker::accept_loss).await?;
     }
     app.bank.handle(vec![Input::Resume]).await?;

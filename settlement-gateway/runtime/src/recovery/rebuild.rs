@@ -35,12 +35,14 @@ use hundi_gateway_types::base::clock::Clock;
 use hundi_gateway_types::base::house::is_house;
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::bank::{Bank, HandleError};
+use hundi_journal::event::Change;
 use hundi_journal::hold::{EscrowId, Hold};
 use hundi_journal::input::{Input, Operation, OperationKind};
 use hundi_journal::rebuild::{Missing, Rebuilt};
 use hundi_journal::state::Customer;
 use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::money::Currency;
+use hundi_ledger::record::item::Item;
 use hundi_ledger::record::network::Network;
 use hundi_node_runtime::home::{Home, HomeError};
 use hundi_service::money::in_major_units;
@@ -185,9 +187,24 @@ fn has_events(journal: &dyn JournalStore) -> Result<bool, StoreError> {
     Ok(has_any)
 }
 
+/// Returns the grants for which the bank has ever halted. The journal may have their only copy,
+/// because nodes drop a grant when its claims end, and never see one that was uploaded.
+fn grants_of_halts(target: &Target) -> Result<Vec<Vec<u8>>, StoreError> {
+    let (network, mut grants) = (target.network.id(), Vec::new());
+    target.journal.read(1, &mut |event| {
+        if let Change::FaultFound { item, .. } = event.change
+            && matches!(Item::decode(&network, &item), Ok(Item::Grant(_)))
+        {
+            grants.push(item);
+        }
+        true
+    })?;
+    Ok(grants)
+}
+
 /// Rebuilds the ledger on top of any existing journal. The sources are signed messages collected
-/// from peers (`items`), those stored by the gateway's own peer-to-peer node, and the `accounts`
-/// export.
+/// from peers (`items`), those stored by the gateway's own peer-to-peer node or recorded by a halt,
+/// and the `accounts` export.
 ///
 /// # Errors
 /// See [`RebuildError`].
@@ -202,6 +219,7 @@ pub fn from_records(
     let target = Target::open(home, settings, loaded.number, run)?;
     items.append(&mut read_node_store(home, |_| true)?);
     let mut bank = target.load()?;
+    items.append(&mut grants_of_halts(&target)?);
     let mut accounts = accounts.clone();
     // If a gateway ran since the restore, it may have saved the paths of recovery logs (operations
     // files) that hold changes missing from the journal. Import those too.
@@ -307,6 +325,7 @@ pub fn from_records(
         }
         tasks::save(&*target.db, &open_tasks)?;
         target.append(known, &unit, recovery.as_ref())?;
+        TASKS.forget(&*target.db, &tasks::unfunded_grants().id())?;
         notes::close_days(&*target.db, &days)?;
         db::limit_defaults::are_local(&*target.db, None)?;
         target.db.name(&rows)?;

@@ -166,6 +166,15 @@ pub fn clearing_files(bank: &Bank) -> Option<Task> {
     (bank.network().definition().banks.len() > 1).then(|| Task::manual(detail.to_owned()))
 }
 
+/// Returns the task that a resume leaves if the bank had halted for a grant. The next rebuild ends it.
+pub fn unfunded_grants() -> Task {
+    // The text determines the ID by which an open task is found.
+    let detail = "The bank resumed without some of its grants, and payments under them wait. Stop \
+        the gateway, and run `rebuild`, which funds them. If a stolen key signed them, retire it \
+        and close this task instead";
+    Task::manual(detail.to_owned())
+}
+
 /// Voids the quotes of books that may lack their last changes after the Unix time `until`, and
 /// lists what staff must check.
 pub(super) fn after_unconfirmed_restore(
