@@ -350,3 +350,23 @@ fn retirement_during_a_halt_takes_effect_when_the_bank_resumes() {
     json(&copy, &["resume"]);
     assert_eq!(pay_and_hear(&copy, &mut payer, &payee), 3);
 }
+
+#[test]
+fn submit_succeeds_with_records_of_a_retired_key() {
+    let (parent, dir) = crate::command_line::new_bank();
+    let file = parent.path().join("export");
+    let process = spawn(&dir);
+    let (mut payer, _) = open(&connect(&dir), "Asha", 1, 1_000, 500);
+    let (payee, account) = open(&connect(&dir), "Ravi", 2, 1_000, 500);
+    until(&connect(&dir), "/v1/status", |_| devices(&dir)[0].is_certified(&payee.author));
+    let mut items = container::read_file(&dir.join("records")).unwrap().items;
+    items.push(payer.pay(&payee, 10).item);
+    container::write_file(&file, items.iter().map(Vec::as_slice)).unwrap();
+    assert_eq!(process.terminate().unwrap(), Some(0));
+    json(&dir, &["key", "retire", "1"]);
+    let _process = spawn(&dir);
+    let submitted = json(&dir, &["submit", file.to_str().unwrap()]);
+    assert_eq!(submitted["counts"], value!({ "accepted": 1, "duplicate": items.len() - 1 }));
+    assert!(submitted["items"].to_string().contains("certificate_retired"));
+    assert_eq!(crate::gateway::balance(&connect(&dir), &account), 510);
+}

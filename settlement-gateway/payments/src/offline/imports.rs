@@ -1,7 +1,7 @@
 //! Import of offline payments from a device's export file. Staff preview the file, then import it
 //! with a second, audit-logged request.
 
-use super::settlement_status::render_verdict;
+use super::settlement_status::render_verdicts;
 use super::uploads::FILE_BYTES_MAX;
 use crate::offline::uploads::PendingUploads;
 use hundi_gateway_service::access::MANAGE_FUNDS;
@@ -75,7 +75,7 @@ pub(crate) async fn import(
         let submission = Submission::decode(&app.network, items);
         let ids: Vec<Option<Hash>> = submission.ids().collect();
         let verdicts = app.bank.submit(submission).await?.verdicts;
-        for line in ids.into_iter().zip(verdicts).map(|(id, verdict)| render_verdict(id, verdict)) {
+        for line in render_verdicts(&app, items, ids, verdicts).await? {
             *counts.entry(line.verdict.clone()).or_default() += 1;
             if open.len() < FAILURES_LISTED_MAX && matches!(&*line.verdict, "rejected" | "retry") {
                 open.push(line);

@@ -4,6 +4,7 @@
 use crate::view::offline::standing_name;
 use data_encoding::HEXLOWER;
 use hundi_api::payment::PaymentStatus;
+use hundi_gateway_service::Service;
 use hundi_gateway_service::command::{Call, Command, read};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::parse;
@@ -17,6 +18,9 @@ use hundi_journal::refunds::Refunds;
 use hundi_journal::state::{EntryContent, EntryState};
 use hundi_journal::verdict::refusal;
 use hundi_ledger::id::Hash;
+use hundi_ledger::record::Signed;
+use hundi_ledger::record::certificate::Certificate;
+use hundi_ledger::record::item::Item;
 use std::sync::Arc;
 
 pub fn commands() -> Vec<Command> {
@@ -26,9 +30,45 @@ pub fn commands() -> Vec<Command> {
     ]
 }
 
-/// Converts the bank's decision on one submitted record, such as an offline payment, to its API
-/// form.
-pub fn render_verdict(id: Option<Hash>, verdict: Verdict) -> ItemVerdict {
+/// Converts the bank's decisions on the submitted `items`, such as offline payments, to their API
+/// form. A record under a retired or evicted certificate counts as a duplicate: the bank has
+/// replaced it if it was genuine, and no retry can succeed.
+///
+/// # Errors
+/// Fails if the bank is unavailable.
+pub async fn render_verdicts(
+    app: &Service,
+    items: &[Vec<u8>],
+    ids: Vec<Option<Hash>>,
+    verdicts: Vec<Verdict>,
+) -> Result<Vec<ItemVerdict>, Problem> {
+    let (network, unknown) = (app.network, Verdict::Later(RetryReason::CertificateUnknown));
+    let mut installed: Vec<u16> = Vec::new();
+    if verdicts.contains(&unknown) {
+        let all = app.bank.ask(|bank| bank.certificates().to_vec()).await?;
+        let all = all.iter().filter_map(|it| Signed::<Certificate>::decode(&network, it).ok());
+        installed.extend(all.map(|it| it.number));
+    }
+    let is_installed = |item: &[u8]| match Item::decode(&network, item) {
+        Ok(Item::Grant(it)) => installed.contains(&it.certificate),
+        Ok(Item::Checkpoint(it)) => installed.contains(&it.certificate),
+        Ok(Item::Freeze(it)) => installed.contains(&it.certificate),
+        Ok(Item::Bulletin(it)) => installed.contains(&it.certificate),
+        _ => false,
+    };
+    let lines = items.iter().zip(ids).zip(verdicts).map(|((item, id), verdict)| {
+        let is_void = verdict == unknown && is_installed(item);
+        let mut line = render_verdict(id, verdict);
+        if is_void {
+            line.verdict = "duplicate".to_owned();
+            line.reason = Some("certificate_retired".to_owned());
+        }
+        line
+    });
+    Ok(lines.collect())
+}
+
+fn render_verdict(id: Option<Hash>, verdict: Verdict) -> ItemVerdict {
     let (name, reason) = format::verdict(&verdict);
     let (outcome, proof) = match verdict {
         Verdict::Decided { outcome, proof, .. } => (Some(format::outcome(outcome)), proof),

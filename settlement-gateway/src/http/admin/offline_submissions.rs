@@ -6,7 +6,7 @@ use axum::body::Bytes;
 use axum::extract::State;
 use axum::extract::rejection::BytesRejection;
 use axum::{Extension, Json};
-use hundi_gateway_payments::offline::settlement_status::render_verdict;
+use hundi_gateway_payments::offline::settlement_status::render_verdicts;
 use hundi_gateway_runtime::bank::handle::SubmissionPermits;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_types::base::bounds::SUBMIT_ITEMS_MAX;
@@ -42,6 +42,6 @@ pub(super) async fn submit(
     let submission = Submission::decode(&app.network, &contents.items);
     let ids: Vec<Option<Hash>> = submission.ids().collect();
     let verdicts = app.bank.submit_with_permits(submission, Some(room)).await?.verdicts;
-    let items = ids.into_iter().zip(verdicts).map(|(id, it)| render_verdict(id, it)).collect();
+    let items = render_verdicts(&app, &contents.items, ids, verdicts).await?;
     Ok(Json(SubmitResponse { items }))
 }
