@@ -78,9 +78,9 @@ function Wallet() {
     if (problem?.status === 0 && (!known?.own || platform.isLoopback)) return html`<${Message} text=${say("silent")} command="hundi run" />`;
     if (!known) return problem ? html`<${Message} text=${problem.message} />` : null;
     if (known.own && (!known.balance?.currency || (isJoining && !known.own.joined))) {
-      return html`<${Join} own=${known.own} isPrivate=${device.isPrivate} invitation=${brought.invitation} look=${look} redraw=${() => redraw((it) => it + 1)} />`;
+      return html`<${Join} own=${known.own} awaitsGrants=${known.balance?.awaits_new_grants && !isJoining} isPrivate=${device.isPrivate} invitation=${brought.invitation} look=${look} redraw=${() => redraw((it) => it + 1)} />`;
     }
-    if (!known.balance.currency) return html`<${Newcomer} />`;
+    if (!known.balance.currency) return html`<${Newcomer} awaitsGrants=${known.balance.awaits_new_grants} />`;
   };
   const before = gate();
   return html`${before}${joined && html`<${joined.Joined} known=${known} device=${device} at=${at} look=${look} isShown=${before === undefined} />`}`;

@@ -56,7 +56,7 @@ const RecoveryTerms = ({ currency, reserved_minor: minor, back_by: until, is_all
   <p>${say(isAll ? "replace-all" : "replace-wait")}</p></div>`;
 
 /** Joins a bank: nothing happens before somebody taps. */
-export function Join({ own, invitation, isPrivate, look, redraw }) {
+export function Join({ own, awaitsGrants, invitation, isPrivate, look, redraw }) {
   const [secret, setSecret] = useState(invitation ?? null);
   const [bank, setBank] = useState("");
   const [problem, setProblem] = useState("");
@@ -111,8 +111,9 @@ export function Join({ own, invitation, isPrivate, look, redraw }) {
   const top = html`<header class="bar"><h1>${bank || "hundi"}</h1>
     <button class="text" ...${toNext(language)} onClick=${async () => { await switchLanguage(); redraw(); }} /></header>`;
   const trouble = html`<${Problem} text=${problem} />`;
-  if (own.joined && !problem && !secret) {
-    return html`<section class="screen">${top}<div class="middle" role="status"><p class="name">${say("joining")}</p><p class="soft">${say("joining-why")}</p></div></section>`;
+  if (own.joined && (awaitsGrants || (!problem && !secret))) {
+    const word = awaitsGrants ? "new-key" : "joining";
+    return html`<section class="screen">${top}<div class="middle" role="status"><p class="name">${say(word)}</p><p class="soft">${say(`${word}-why`)}</p></div></section>`;
   }
   // An iPhone keeps a tab's wallet apart from that of its icon, and deletes it after a week without a visit.
   const unsafe = platform.isInApp ? "in-app" : navigator.standalone === false ? "tab" : isPrivate && "private";

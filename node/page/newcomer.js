@@ -5,11 +5,12 @@ import { ask } from "/page/device.js";
 import { Bar } from "/page/parts.js";
 import { say } from "/page/words.js";
 
-export function Newcomer() {
+export function Newcomer({ awaitsGrants }) {
   const [status, setStatus] = useState(null);
   useEffect(() => { ask("/v1/status").then(setStatus); }, []);
   return html`<section class="screen"><${Bar} title="hundi" /><div class="middle">
-    <p class="name">${say("newcomer")}</p><p class="soft">${say("newcomer-why")}</p>
+    <p class="name">${say(awaitsGrants ? "new-key" : "newcomer")}</p>
+    <p class="soft">${awaitsGrants ? `${say("new-key-why")} ${say("new-key-newcomer")}` : say("newcomer-why")}</p>
     ${status && html`<p class="note"><code>${status.author}</code></p><p class="note"><code>${status.sealing_key}</code></p>`}
   </div></section>`;
 }

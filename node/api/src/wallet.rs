@@ -10,6 +10,10 @@ use serde::{Deserialize, Serialize};
 pub struct Balance {
     /// The account's currency; null until the bank has enrolled the device.
     pub currency: Option<String>,
+    /// Whether `currency` is null although the device may be enrolled: its bank has retired an
+    /// issuing key, and no grant under a valid one has arrived. Omitted if false.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub awaits_new_grants: bool,
     /// The owner's name, if the bank publishes it to payees.
     #[serde(default)]
     pub name: Option<String>,

@@ -28,6 +28,7 @@ use hundi_ledger::codec::{List, Text, TextError};
 use hundi_ledger::id::{Hash, RequestId};
 use hundi_ledger::limits::MEMO_BYTES_MAX;
 use hundi_ledger::money::{Amount, Currency};
+use hundi_ledger::record::certificate::ROLE_ISSUE;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::{Key, Shelf};
 use hundi_ledger::request::PARTS_HINT;
@@ -38,6 +39,11 @@ use hundi_ledger::trust::VerifiedItem;
 const BLE_HINT: &str = "ble:";
 /// Prefix of a Bluetooth session in a link's query string.
 const BLE_PARAMETER: &str = "ble=";
+
+/// What a device says while [`Balance::awaits_new_grants`] is set.
+pub const AWAITS_NEW_GRANTS: &str = "your bank has replaced a key, and this device waits for its \
+    new grants: reach the bank, a box or a courier. No money is lost. If the device is new, give \
+    your bank the output of `hundi id`";
 
 pub(crate) const NOT_REFUNDABLE: &str = "only a payment that you received can be refunded";
 
@@ -92,6 +98,7 @@ pub fn balance(engine: &Engine, shelf: &dyn Shelf, now: u32) -> Result<Balance, 
     };
     Ok(Balance {
         currency: balance.currency.map(|currency| currency.code()),
+        awaits_new_grants: balance.currency.is_none() && is_issuing_key_retired(engine),
         name: engine.own_author().and_then(|own| engine.name_of(&own, shelf)),
         serial: balance.grant.map(|grant| grant.serial.0),
         granted_minor: sum(|grant| grant.limit),
@@ -112,6 +119,12 @@ pub fn balance(engine: &Engine, shelf: &dyn Shelf, now: u32) -> Result<Balance, 
         received_settled_minor: balance.received_settled.minor(),
         interbank_pending_minor: uncredited_minor(engine, shelf),
     })
+}
+
+/// Whether the device's bank has retired a key that signed grants.
+fn is_issuing_key_retired(engine: &Engine) -> bool {
+    let Some(own) = engine.own_author() else { return false };
+    engine.replica().trust().of(own.bank).any(|it| it.is_retired() && it.roles & ROLE_ISSUE != 0)
 }
 
 /// Returns what other banks have settled for this device, and its own bank has yet to credit.
@@ -269,8 +282,11 @@ pub fn request(
         standing: body.standing,
         hints: List::new(hints).map_err(Refusal::input)?,
     };
-    Ok(Order::new(command, |made, _, _| {
+    Ok(Order::new(command, |made, engine, _| {
         made.map_err(|error| {
+            if error == RequestError::NotEnrolled && is_issuing_key_retired(engine) {
+                return Refusal::conflict(AWAITS_NEW_GRANTS);
+            }
             let many = (error == RequestError::TooMany).then_some("many-requests");
             Refusal::conflict(error).because(many)
         })

@@ -1,6 +1,6 @@
 //! The `limit` command: shows the offline limit and its expiry, or requests a new limit.
 
-use super::wallet::{currency_of, daemon_time, parse};
+use super::wallet::{currency_of, daemon_time, parse, without_grants};
 use hundi_api::wallet::{Balance, History, Limit, Payment, Signed};
 use hundi_ledger::money::Currency;
 use hundi_node::client::{Client, Response};
@@ -18,6 +18,7 @@ pub(super) fn limit(client: &Client, amount: Option<&str>) -> Result<Report, Fai
     let Ok(currency) = currency_of(&balance) else {
         let shown = "your bank has not enrolled this device yet: give it the output of `hundi id`.\n\
                      If you already have, try again in a few seconds\n";
+        let shown = without_grants(&balance, shown);
         return Ok(Report { exit: EXIT_REFUSED, ..Report::answered(shown, &balance) });
     };
     let Some(amount) = amount else {

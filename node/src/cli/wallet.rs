@@ -20,6 +20,7 @@ use hundi_node::command_line::{EXIT_REFUSED, Failure, Report, paragraph, tell};
 use hundi_node::daemon::Clock;
 use hundi_node::duration::in_words;
 use hundi_node::money::{self, ParseMoneyError};
+use hundi_service::wallet::AWAITS_NEW_GRANTS;
 use serde_json::json;
 use std::time::{Duration, Instant};
 
@@ -275,7 +276,7 @@ pub(super) fn balance(client: &Client) -> Result<Report, Failure> {
     let Ok(currency) = currency_of(&balance) else {
         let shown = "your bank has not enrolled this device yet: give it the output of `hundi id`\n\
              If you used `hundi join`, check the log of `hundi run`.\n";
-        return Ok(Report::answered(shown, &balance));
+        return Ok(Report::answered(without_grants(&balance, shown), &balance));
     };
     let is_fresh = history::refresh(client);
     let wallet: WalletBalance = client.get("/v1/wallet/balance")?;
@@ -325,8 +326,16 @@ pub(super) fn daemon_time(client: &Client) -> u64 {
     client.get::<DeviceTime>("/v1/time").map_or_else(|_| Clock::system_ms() / 1_000, |it| it.time)
 }
 
+/// Explains why a device has no grants. `newcomer` is the text for one that was never enrolled.
+pub(super) fn without_grants(balance: &Balance, newcomer: &str) -> String {
+    if balance.awaits_new_grants { format!("{AWAITS_NEW_GRANTS}\n") } else { newcomer.to_owned() }
+}
+
 fn own_currency(client: &Client) -> Result<Currency, Failure> {
     let balance: Balance = client.get("/v1/balance")?;
+    if balance.awaits_new_grants {
+        return Err(Failure::lacks(anyhow::anyhow!(AWAITS_NEW_GRANTS)));
+    }
     currency_of(&balance).map_err(|_| {
         Failure::usage(anyhow::anyhow!(
             "your bank has not enrolled this device yet: name the currency, as in `request 12.50 INR`"

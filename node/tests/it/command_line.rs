@@ -2,7 +2,10 @@
 
 use crate::device::{Device, TestBank, now};
 use hundi_api::wallet::History;
+use hundi_ledger::record::item::Item;
+use hundi_ledger::record::sign;
 use hundi_ledger::request::PaymentRequest;
+use hundi_ledger::sign::SecretKey;
 use hundi_node::client::Client;
 use hundi_node::home::Home;
 use serde_json::{Value, json};
@@ -277,4 +280,29 @@ fn dir_option_expands_tilde_and_ignores_empty_environment_variable() {
     command.args(["--json", "--dir=~/asha", "id"]).env("HOME", dir.path()).env("HUNDI_DIR", "");
     let said = command.output().unwrap();
     assert_eq!(serde_json::from_slice::<serde_json::Value>(&said.stdout).unwrap(), id);
+}
+
+#[test]
+fn device_says_that_it_awaits_new_grants_after_key_retirement() {
+    let dir = tempfile::tempdir().unwrap();
+    let bank = TestBank::new("market");
+    let asha = enrolled(dir.path(), "asha", &bank);
+    assert_eq!(asha.json(&["balance"])["awaits_new_grants"], Value::Null);
+    let (network, root) = (bank.0.id(), SecretKey::from_seed(&[200; 32]));
+    let Ok(Item::Certificate(issuing)) = Item::decode(&network, &bank.0.certificate()) else {
+        panic!("not a certificate");
+    };
+    let retired = sign(&network, issuing.retired(&network), &root).unwrap().into_inner();
+    let (file, item) = (dir.path().join("retirement"), Item::Certificate(retired).encode());
+    hundi_transports::container::write_file(&file, [item.as_slice()]).unwrap();
+    asha.json(&["import", file.to_str().unwrap()]);
+    assert_eq!(asha.json(&["balance"])["awaits_new_grants"], true);
+    let shown = ["balance", "limit"].map(|it| String::from_utf8(asha.run(&[it]).stdout).unwrap());
+    let refused = [
+        asha.expect_failure(&["request", "1"], 3),
+        asha.expect_failure(&["request", "1", "INR"], 1),
+    ];
+    for said in shown.iter().chain(&refused) {
+        assert!(said.contains("replaced a key") && !said.contains("not enrolled"), "{said}");
+    }
 }
