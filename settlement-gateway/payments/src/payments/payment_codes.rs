@@ -15,6 +15,7 @@ use hundi_ledger::id::{PublicKey, RequestId};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::request::PaymentRequest;
+use std::iter::from_fn;
 
 /// The lifetime of an ordinary sale's code, at most.
 ///
@@ -25,6 +26,12 @@ const SALE_SECONDS: u64 = 86_400;
 /// Number of the payee's recent offline payments to search when checking whether a QR code is
 /// already paid. It exceeds a small merchant's daily volume.
 const PAYMENTS_MAX: usize = 2_000;
+/// Bounds that search for a payee who is mostly paid online.
+const EVENTS_MAX: usize = 4 * PAYMENTS_MAX;
+/// A code that expires within this time is probably a sale at a till, whose payer is waiting.
+const TILL_SECONDS: u64 = 3_600;
+/// The search for such a code covers the last day, or this many events if they go further back.
+const TILL_EVENTS: usize = 200;
 
 /// Marks a payment reference as derived from a single-use QR code. Other references are random or
 /// hashes, so one in four billion has this prefix by chance.
@@ -34,14 +41,14 @@ const REFERENCE_PREFIX: [u8; 4] = *b"code";
 pub fn single_use_reference(app: &Service, payment_request: &PaymentRequest) -> Option<[u8; 16]> {
     let id = &payment_request.request;
     let is_single_use =
-        id.is_single_use() || !id.is_standing() && !is_long_lived(app, payment_request);
+        id.is_single_use() || !id.is_standing() && !outlasts(app, payment_request, SALE_SECONDS);
     is_single_use.then(|| reference(&payment_request.payee.key, id, payment_request.amount))
 }
 
-fn is_long_lived(app: &Service, payment_request: &PaymentRequest) -> bool {
+fn outlasts(app: &Service, payment_request: &PaymentRequest, seconds: u64) -> bool {
     // The payee's device set the code's expiry, so compare it with the time that devices use.
     // Against a lagging clock, every code would look long-lived and therefore reusable.
-    u64::from(payment_request.expires) > app.clock.for_devices().now() + SALE_SECONDS
+    u64::from(payment_request.expires) > app.clock.for_devices().now() + seconds
 }
 
 /// Derives a payment reference from a code. Codes are unsigned, so the amount is hashed in: paying
@@ -114,11 +121,13 @@ pub async fn check_not_paid_offline(
         Some(bank.payments(payer.or(customer)?, u64::MAX))
     });
     let payments = payments.await?;
-    // A code does not say when it was created. An ordinary sale is spared the longer search.
-    let since = match is_long_lived(app, payment_request) {
-        true => 0,
-        false => app.clock.now().saturating_sub(SALE_SECONDS),
+    // A code does not say when it was created. An unmarked one may be a poster on its last day.
+    let any_age = match request.is_single_use() {
+        true if outlasts(app, payment_request, TILL_SECONDS) => EVENTS_MAX,
+        true => TILL_EVENTS,
+        false => 0,
     };
+    let since = app.clock.now().saturating_sub(SALE_SECONDS);
     let pays_request = move |paid: &Payment| {
         let is_unpaid = matches!(paid.entry.standing, EntryStatus::Decided(outcome)
             if !matches!(outcome, Outcome::Settled | Outcome::Contested));
@@ -127,9 +136,12 @@ pub async fn check_not_paid_offline(
                 if (to, of) == (payee, request))
     };
     let is_paid = app.with_journal(move |journal| {
-        let latest = payments.into_iter().flatten().take(PAYMENTS_MAX);
+        let events = payments.into_iter().flat_map(|mut it| from_fn(move || it.next_event()));
+        let events = events.take(EVENTS_MAX).enumerate();
+        let recent = events.take_while(|(count, (event, _))| *count < any_age || event.at >= since);
+        let latest = recent.filter_map(|(_, (_, payment))| payment).take(PAYMENTS_MAX);
         // The amount may have been split across several offline payments.
-        let parts = latest.take_while(|it| it.at >= since).filter(pays_request);
+        let parts = latest.filter(pays_request);
         let paid = parts.map(|it| it.entry.sum().minor()).reduce(u64::saturating_add);
         journal.sound().map(|()| paid >= Some(sum.minor()))
     });

@@ -64,6 +64,9 @@ fn long_lived_single_use_code_stays_paid_or_withdrawn() {
         assert_eq!(pay(&asha, "c", &withdrawn).1["code"], "request-over");
         advance(bank, 6 * DAY_S + DAY_S / 2);
         assert_eq!(pay(&asha, "d", &online).1["code"], "code-paid", "on its last day");
+        assert_eq!(pay(&asha, "e", &offline).1["code"], "code-paid", "on its last day");
+        advance(bank, DAY_S / 2 - 3_000);
+        assert_eq!(pay(&asha, "f", &offline).1["code"], "code-paid", "in its last hour");
         assert_eq!(balance(bank, &from), 10_000);
     });
 }
