@@ -13,7 +13,7 @@ use hundi_kit::process::Process;
 use hundi_ledger::record::item::Item;
 use serde_json::{Value, json};
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// Number of random recovery sequences to try, each of `STEPS` steps.
@@ -180,8 +180,9 @@ fn restore_recovers_grants_issued_after_backup() {
     assert_eq!(process.terminate().unwrap(), Some(0));
 }
 
-#[test]
-fn rebuild_funds_a_lost_grant_that_only_the_halt_recorded() {
+/// Runs `test` on a bank that has halted for an uploaded grant of 700, which its journal lacks. It
+/// gets the directory, the gateway, a sale of 10 under that grant, and the payer's and payee's accounts.
+fn with_halt_for_grant(test: impl FnOnce(&Path, Process, &[Vec<u8>], [&str; 2])) {
     let (parent, dir) = crate::command_line::new_bank();
     let (old, file) = (parent.path().join("old"), parent.path().join("records"));
     let process = spawn_with(&dir, &[], &[]);
@@ -206,19 +207,57 @@ fn rebuild_funds_a_lost_grant_that_only_the_halt_recorded() {
     assert_eq!(process.terminate().unwrap(), Some(0));
 
     copy(&old, &dir);
-    let (process, api) = (spawn_with(&dir, &[], &[]), connect(&dir));
-    api.submit(&grants);
-    api.ok("/v1/resume", &json!({ "lost": api.read("/v1/status")["newer"]["number"] }));
-    let sale = [asha.pay_under(2, &stall, 10).item];
-    assert_eq!(api.submit(&sale)[0]["reason"], "grant_unknown");
-    let has_task = |api: &Api| api.read("/v1/restore-tasks").to_string().contains("its grants");
-    assert!(has_task(&api));
-    assert_eq!(process.terminate().unwrap(), Some(0));
+    let process = spawn_with(&dir, &[], &[]);
+    connect(&dir).submit(&grants);
+    test(&dir, process, &[asha.pay_under(2, &stall, 10).item], [&account, &takings]);
+}
 
-    json(&dir, &["rebuild"]);
-    let (_process, api) = (spawn_with(&dir, &[], &[]), connect(&dir));
-    assert_eq!(api.submit(&sale)[0]["verdict"], "accepted");
-    assert_eq!((balance(&api, &takings), has_task(&api)), (50, false));
+fn resume_with_loss(api: &Api) {
+    api.ok("/v1/resume", &json!({ "lost": api.read("/v1/status")["newer"]["number"] }));
+}
+
+#[test]
+fn rebuild_funds_a_lost_grant_that_only_the_halt_recorded() {
+    with_halt_for_grant(|dir, process, sale, [_, takings]| {
+        let api = connect(dir);
+        resume_with_loss(&api);
+        assert_eq!(api.submit(sale)[0]["reason"], "grant_unknown");
+        let has_task = |api: &Api| api.read("/v1/restore-tasks").to_string().contains("its grants");
+        assert!(has_task(&api));
+        assert_eq!(process.terminate().unwrap(), Some(0));
+
+        json(dir, &["rebuild"]);
+        let (_process, api) = (spawn_with(dir, &[], &[]), connect(dir));
+        assert_eq!(api.submit(sale)[0]["verdict"], "accepted");
+        assert_eq!((balance(&api, takings), has_task(&api)), (50, false));
+    });
+}
+
+#[test]
+fn rebuild_funds_no_grant_whose_task_staff_have_closed() {
+    with_halt_for_grant(|dir, process, _, [account, _]| {
+        let api = connect(dir);
+        resume_with_loss(&api);
+        for task in api.read("/v1/restore-tasks")["tasks"].as_array().unwrap() {
+            let path = format!("/v1/restore-tasks/{}/close", task["id"].as_str().unwrap());
+            api.ok(&path, &json!({}));
+        }
+        assert_eq!(process.terminate().unwrap(), Some(0));
+        json(dir, &["rebuild"]);
+        let _process = spawn_with(dir, &[], &[]);
+        assert_eq!(balance(&connect(dir), account), 900);
+    });
+}
+
+#[test]
+fn rebuild_funds_no_grant_whose_key_was_retired_during_the_halt() {
+    with_halt_for_grant(|dir, process, _, [account, _]| {
+        assert_eq!(process.terminate().unwrap(), Some(0));
+        json(dir, &["key", "retire", "1"]);
+        json(dir, &["rebuild"]);
+        let _process = spawn_with(dir, &[], &[]);
+        assert_eq!(balance(&connect(dir), account), 900);
+    });
 }
 
 #[test]

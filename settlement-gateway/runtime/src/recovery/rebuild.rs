@@ -42,6 +42,8 @@ use hundi_journal::rebuild::{Missing, Rebuilt};
 use hundi_journal::state::Customer;
 use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::money::Currency;
+use hundi_ledger::record::Signed;
+use hundi_ledger::record::certificate::Certificate;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::network::Network;
 use hundi_node_runtime::home::{Home, HomeError};
@@ -187,12 +189,15 @@ fn has_events(journal: &dyn JournalStore) -> Result<bool, StoreError> {
     Ok(has_any)
 }
 
-/// Returns the grants for which the bank has ever halted. The journal may have their only copy,
-/// because nodes drop a grant when its claims end, and never see one that was uploaded.
-fn grants_of_halts(target: &Target) -> Result<Vec<Vec<u8>>, StoreError> {
+/// Returns the grants for which the bank has halted. The journal may have their only copy, because
+/// nodes drop a grant when its claims end, and never see one that was uploaded. Earlier halts count
+/// only while a task asks for their grants, because staff may have dismissed those as forged.
+fn grants_of_halts(target: &Target, bank: &Bank) -> Result<Vec<Vec<u8>>, StoreError> {
     let (network, mut grants) = (target.network.id(), Vec::new());
+    let is_asked = TASKS.get(&*target.db, &tasks::unfunded_grants().id())?.is_some();
     target.journal.read(1, &mut |event| {
-        if let Change::FaultFound { item, .. } = event.change
+        if let Change::FaultFound { item, id } = event.change
+            && (is_asked || bank.fault().is_some_and(|it| it.records.contains_key(&id)))
             && matches!(Item::decode(&network, &item), Ok(Item::Grant(_)))
         {
             grants.push(item);
@@ -200,6 +205,18 @@ fn grants_of_halts(target: &Target) -> Result<Vec<Vec<u8>>, StoreError> {
         true
     })?;
     Ok(grants)
+}
+
+/// Drops the grants of keys that `certificates` retire. A halted bank installs a retirement only
+/// when it resumes, so it would still fund a thief's grants.
+fn drop_retired_grants(items: &mut Vec<Vec<u8>>, network: &Network, certificates: &[Vec<u8>]) {
+    let network = network.id();
+    let all = certificates.iter().filter_map(|it| Signed::<Certificate>::decode(&network, it).ok());
+    let retired: Vec<_> = all.filter(|it| it.is_retired()).map(|it| (it.bank, it.number)).collect();
+    items.retain(|item| match Item::decode(&network, item) {
+        Ok(Item::Grant(it)) => !retired.contains(&(it.author.bank, it.certificate)),
+        _ => true,
+    });
 }
 
 /// Rebuilds the ledger on top of any existing journal. The sources are signed messages collected
@@ -219,7 +236,8 @@ pub fn from_records(
     let target = Target::open(home, settings, loaded.number, run)?;
     items.append(&mut read_node_store(home, |_| true)?);
     let mut bank = target.load()?;
-    items.append(&mut grants_of_halts(&target)?);
+    items.append(&mut grants_of_halts(&target, &bank)?);
+    drop_retired_grants(&mut items, &target.network, &loaded.certificates);
     let mut accounts = accounts.clone();
     // If a gateway ran since the restore, it may have saved the paths of recovery logs (operations
     // files) that hold changes missing from the journal. Import those too.
