@@ -147,6 +147,21 @@ fn import_refuses_a_second_account_for_the_same_name() {
 }
 
 #[test]
+fn village_or_relative_tells_namesakes_apart() {
+    at_a_directory(|dir, _, _| {
+        let csv = |cells: &str| format!("name,phone,village,relative\nSunita Devi,{cells}\n");
+        for cells in
+            ["9876543210,Rampur,Ramesh", "9876543211,Rampur,Gopal", "9876543212,Sitapur,Ramesh"]
+        {
+            assert_eq!(import(dir, &csv(cells))["new"], 1, "{cells}");
+        }
+        for cells in ["9876543213,RAMPUR,Shri Ramesh", "9876543213,,"] {
+            assert!(refusal(dir, &csv(cells)).contains("has the same name"), "{cells}");
+        }
+    });
+}
+
+#[test]
 fn corrected_phone_number_opens_no_second_account() {
     at_a_directory(|dir, bank, _| {
         let csv = |phone: u8, account: &str| {

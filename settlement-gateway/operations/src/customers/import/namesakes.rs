@@ -8,12 +8,13 @@ use hundi_gateway_external::external::savings::links;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_storage::db::customer_details::DetailsIndex;
-use hundi_gateway_storage::db::{Database, notes};
+use hundi_gateway_storage::db::{Database, notes, villages};
 use hundi_gateway_storage::journal::{AccountRow, StoreError};
 use hundi_gateway_types::base::account_number::AccountNumber;
 use hundi_gateway_types::base::house::is_house;
 use hundi_gateway_types::dto::customer_details::Details;
 use hundi_journal::account::CustomerId;
+use hundi_node_runtime::village::VillageName;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The customers' open accounts, indexed by name.
@@ -23,6 +24,8 @@ pub(super) struct Namesakes {
     /// Positions in `accounts`, by each of a name's [`search_keys`].
     by_key: BTreeMap<String, Vec<usize>>,
     details: DetailsIndex,
+    /// The ID of each account's village.
+    villages: BTreeMap<CustomerId, [u8; 8]>,
 }
 
 impl Namesakes {
@@ -35,28 +38,37 @@ impl Namesakes {
                 by_key.entry(key).or_default().push(at);
             }
         }
-        Ok(Self { accounts, by_key, details: DetailsIndex::read(db)? })
+        let villages = villages::all_names(db)?.into_iter();
+        let villages = villages.filter_map(|(id, name)| Some((id, village_id(&name)?))).collect();
+        Ok(Self { accounts, by_key, details: DetailsIndex::read(db)?, villages })
     }
 
-    /// Refuses a new account with the name and currency of an open one, unless a member number, a
-    /// savings account or the row itself tells them apart.
+    /// Refuses a new account with the name and currency of an open one, unless a member number,
+    /// village, relative, savings account or the row itself tells them apart.
     pub(super) async fn check(
         &self,
         app: &Service,
         (typed, read): (&MemberRow, &MemberValues),
         new: &AccountRow,
     ) -> Result<(), Problem> {
-        // With the same phone number, another member number may be a corrected one.
-        let is_other = |it: &Details| {
-            !it.member_number.is_empty()
-                && !read.member.is_empty()
-                && (read.phone.is_empty() || it.phone != read.phone)
+        let (village, no_details) = (village_id(&read.village), Details::default());
+        let is_other = |account: &CustomerId| {
+            let known = self.details.get(account).unwrap_or(&no_details);
+            // With the same phone number, any other value may be a corrected one.
+            if !read.phone.is_empty() && known.phone == read.phone {
+                return false;
+            }
+            !known.member_number.is_empty() && !read.member.is_empty()
+                || self.villages.get(account).zip(village).is_some_and(|(old, new)| *old != new)
+                || !known.relative.is_empty()
+                    && !read.relative.is_empty()
+                    && !is_same_name(&known.relative, &read.relative)
         };
         let mut numbers = Vec::new();
         for at in self.candidates(&new.name) {
             let (account, row) = &self.accounts[at];
             if row.currency == new.currency
-                && !self.details.get(account).is_some_and(is_other)
+                && !is_other(account)
                 && is_same_name(&row.name, &new.name)
                 && (read.savings.is_empty() || links::find(app, *account).await?.is_none())
             {
@@ -77,4 +89,8 @@ impl Namesakes {
     fn candidates(&self, name: &str) -> BTreeSet<usize> {
         search_keys(name).iter().filter_map(|it| self.by_key.get(it)).flatten().copied().collect()
     }
+}
+
+fn village_id(name: &str) -> Option<[u8; 8]> {
+    name.parse::<VillageName>().ok().map(|it| it.id())
 }
