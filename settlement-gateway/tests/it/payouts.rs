@@ -307,12 +307,12 @@ fn members_imported_by_phone_keep_their_accounts_after_a_rebuild() {
     let from = &employer(&bank, 2_000);
     json(dir, &["backup", backup]);
 
-    // Lata gets the phone number of an erased member, and Mina is not paid yet.
+    // Lata gets the phone number of an erased member, and the second Asha is not paid yet.
     let erased = &accounts(dir, "name,phone\nUsha,9876543211\n")[0];
     for action in ["close", "erase"] {
         bank.ok(&format!("/v1/accounts/{erased}/{action}"), &json!({}));
     }
-    let members = "name,phone\nAsha,9876543210\nLata,9876543211\nMina,9876543212\n";
+    let members = "name,phone\nAsha,9876543210\nLata,9876543211\nAsha,9876543212\n";
     let all = accounts(dir, members);
     let wages = "phone,amount\n9876543210,100\n9876543211,200\n";
     pay(dir, from, wages, &["--total", "300"], [0, 2, 0, 0]);

@@ -205,7 +205,7 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
     let mut changes = Changes::new(&read, village);
     if known.is_some() {
         changes = app.with_db(move |db| changes.against(db, &account)).await?;
-    } else {
+    } else if recovered.is_none() {
         context.namesakes.check(app, (typed, &read), &row).await?;
     }
     // A number that the member's record does not show must not lead to her either.
