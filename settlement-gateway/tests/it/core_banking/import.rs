@@ -164,6 +164,16 @@ fn existing_account_is_linked_but_no_link_is_replaced_or_restored() {
 }
 
 #[test]
+fn savings_accounts_tell_namesakes_apart() {
+    at_core(Front::Connector, "", |bank| {
+        open_savings(bank, &["1", "2", "3"].map(|it| (it, "Sunita Devi")));
+        import(&bank.dir, "name,savings\nSunita Devi,1\n", &[], [1, 0, 0, 0, 1]);
+        import(&bank.dir, "name,savings\nSunita Devi,2\nSunita Devi,3\n", &[], [2, 0, 0, 0, 2]);
+        import(&bank.dir, "member id,name\nM4,Sunita Devi\n", &[], [0, 0, 0, 1, 0]);
+    });
+}
+
+#[test]
 fn bank_without_a_core_knows_members_by_number_or_phone() {
     let parent = tempfile::tempdir().unwrap();
     let dir = &parent.path().join("bank");

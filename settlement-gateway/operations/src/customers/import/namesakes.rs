@@ -16,6 +16,7 @@ use hundi_gateway_types::dto::customer_details::Details;
 use hundi_journal::account::CustomerId;
 use hundi_node_runtime::village::VillageName;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::OnceLock;
 
 /// The customers' open accounts, indexed by name.
 #[derive(Debug)]
@@ -23,6 +24,8 @@ pub(super) struct Namesakes {
     accounts: Vec<(CustomerId, AccountRow)>,
     /// Positions in `accounts`, by each of a name's [`search_keys`].
     by_key: BTreeMap<String, Vec<usize>>,
+    /// Set for each of `accounts` whose link to savings has been found, to read it only once.
+    linked: Vec<OnceLock<()>>,
     details: DetailsIndex,
     /// The ID of each account's village.
     villages: BTreeMap<CustomerId, [u8; 8]>,
@@ -40,7 +43,8 @@ impl Namesakes {
         }
         let villages = villages::all_names(db)?.into_iter();
         let villages = villages.filter_map(|(id, name)| Some((id, village_id(&name)?))).collect();
-        Ok(Self { accounts, by_key, details: DetailsIndex::read(db)?, villages })
+        let linked = vec![OnceLock::new(); accounts.len()];
+        Ok(Self { accounts, by_key, linked, details: DetailsIndex::read(db)?, villages })
     }
 
     /// Refuses a new account with the name and currency of an open one, unless a member number,
@@ -67,11 +71,17 @@ impl Namesakes {
         let mut numbers = Vec::new();
         for at in self.candidates(&new.name) {
             let (account, row) = &self.accounts[at];
-            if row.currency == new.currency
-                && !is_other(account)
-                && is_same_name(&row.name, &new.name)
-                && (read.savings.is_empty() || links::find(app, *account).await?.is_none())
+            let has_savings = !read.savings.is_empty();
+            if row.currency != new.currency
+                || has_savings && self.linked[at].get().is_some()
+                || is_other(account)
+                || !is_same_name(&row.name, &new.name)
             {
+                continue;
+            }
+            if has_savings && links::find(app, *account).await?.is_some() {
+                self.linked[at].get_or_init(|| ());
+            } else {
                 numbers.push(AccountNumber::from_account(account).digits());
             }
         }
