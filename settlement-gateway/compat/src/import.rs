@@ -235,7 +235,8 @@ async fn check_balance(
     let [was, is] = [booked, minor].map(|it| show(it, currency));
     Err(Problem::conflict(format!(
         "{was} was imported before, but the balance is now {is}: import with --skip-bad-rows, \
-         which records the new nonces, then run `hundi-gateway {command} --reference {}`",
+         which records the new nonces, then run `hundi-gateway {command} --reference {}`, \
+         unless you have already booked the difference in another way",
         CustomerId(reference)
     ))
     .with_code(ErrorCode::BalanceChanged))

@@ -225,6 +225,7 @@ fn token_synced_between_two_imports_is_charged_once() {
     let (_, report) = import(&dir, source, &["--skip-bad-rows"]);
     assert!(report["bad_rows"].to_string().contains("now 9945.00 INR"), "{report}");
     assert!(!report["warnings"].to_string().contains("rejected for good"), "{report}");
+    assert!(report["bad_rows"].to_string().contains("unless you have already booked"), "{report}");
     assert_eq!(report["uncollected_minor"], 6_200);
     book_difference(&dir, &report);
     book_difference(&dir, &report);
