@@ -316,6 +316,29 @@ fn villages_and_boxes_are_ranked_by_their_first_deadline() {
 }
 
 #[test]
+fn courier_stays_due_while_phones_without_contact_need_one() {
+    Setup::default().run(|bank, people| {
+        let [traveller, neighbour, last] =
+            [11, 12, 13].map(|seed| settle(bank, seed, 20, &json!({ "village": "Amla" })));
+        let status_after = |phones: &[&Person]| {
+            for phone in phones {
+                news(&people, phone);
+            }
+            by_urgency(bank)[0][1].clone()
+        };
+        advance(bank, 8 * DAY);
+        assert_eq!(status_after(&[&traveller]), "due");
+        assert_eq!(status_after(&[&neighbour]), "ok");
+
+        // The last phone's limit now ends within the courier's interval.
+        advance(bank, 6 * DAY);
+        assert_eq!(status_after(&[&traveller]), "urgent");
+        assert_eq!(status_after(&[&neighbour]), "due");
+        assert_eq!(status_after(&[&last]), "ok");
+    });
+}
+
+#[test]
 fn contact_of_a_shop_that_only_receives_counts_and_survives_a_restart() {
     let (_dir, home) = new_home();
     let contact = |bank: &Api| bank.read("/v1/villages/Amla")["village"]["last_contact"].take();

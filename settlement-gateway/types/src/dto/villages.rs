@@ -84,7 +84,8 @@ pub enum VillageStatus {
     /// A limit, cover or claim deadline has passed since the last contact, or the village is silent
     /// and one will pass within the courier's interval.
     Urgent,
-    /// There has been no contact for the courier's interval, or for two days if none is planned.
+    /// There has been no contact for the courier's interval, or for two days if none is planned. Or
+    /// one phone has had none for that long, and one of its deadlines will pass within that time.
     Due,
     /// Nothing needs doing.
     Ok,
@@ -103,11 +104,11 @@ pub struct VillageSummary {
     pub status: VillageStatus,
     pub accounts: u64,
     pub phones: u64,
-    /// When one of its phones last reached the bank, by a connection or through a courier. Frozen
-    /// phones do not count.
+    /// The latest time since which more than half of its phones have reached the bank, by a
+    /// connection or through a courier. Frozen phones, and those 90 days behind the rest, do not count.
     pub last_contact: Option<u64>,
-    /// Whether the last contact was over two days ago. Without any, the time counts from the first
-    /// phone's first limit.
+    /// Whether the last contact was over two days ago. For a phone without any, the time counts from
+    /// its first limit.
     pub silent: bool,
     /// The fewest days between trips that any of its accounts expects.
     pub courier_days: Option<u8>,
@@ -159,7 +160,7 @@ pub struct VillagePhone {
     pub currency: String,
     /// The money that is reserved for its offline limit, in minor units.
     pub reserved_minor: u64,
-    /// When its offline limit expires, in Unix seconds. Renewals since the village's last contact do not
+    /// When its offline limit expires, in Unix seconds. Renewals since its own last contact do not
     /// count.
     pub limit_until: Option<u64>,
     /// Whether the phone's offline limit has expired.

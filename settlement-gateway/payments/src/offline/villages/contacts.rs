@@ -9,6 +9,7 @@ use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_storage::db::villages;
 use hundi_journal::account::CustomerId;
+use hundi_journal::past::{EventHistory, Topic};
 use hundi_ledger::id::PublicKey;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -38,6 +39,36 @@ pub(super) async fn note_peers(app: &Service) -> Result<(), Problem> {
         note_contact(app, author.key);
     }
     Ok(())
+}
+
+/// The time of each villager's last signed record, with the [`Phone::changed`] at which it was read.
+#[derive(Debug, Default)]
+struct Signed(Mutex<BTreeMap<PublicKey, (u64, Option<u64>)>>);
+
+/// Returns when the bank last received a signed record from each phone. Reads the journal only for
+/// phones that have changed since the last call.
+pub(super) async fn last_records(
+    app: &Service,
+    past: EventHistory,
+    phones: &[Phone],
+) -> Result<Vec<Option<u64>>, Problem> {
+    let cache = || app.domain::<Signed>().0.lock().unwrap_or_else(PoisonError::into_inner);
+    let stale = phones.iter().map(|it| (it.key, it.changed));
+    let stale = Vec::from_iter(
+        stale.filter(|(key, changed)| cache().get(key).is_none_or(|it| it.0 != *changed)),
+    );
+    let network = app.network;
+    let read = app.with_journal(move |journal| {
+        let found = Vec::from_iter(stale.into_iter().map(|(key, changed)| {
+            let last = past.about(&network, &Topic::Author(key), u64::MAX, 1).pop();
+            (key, (changed, last.map(|event| event.at)))
+        }));
+        journal.sound().map(|()| found)
+    });
+    let read = read.await?;
+    let mut known = cache();
+    known.extend(read);
+    Ok(phones.iter().map(|it| known.get(&it.key)?.1).collect())
 }
 
 /// The last contacts of one village's phones.

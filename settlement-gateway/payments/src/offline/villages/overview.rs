@@ -1,7 +1,7 @@
 //! Where the courier must go: each village's last contact, its money and its first deadlines, for
 //! staff and for the metrics. A box counts as a village for those of its accounts that have none.
 
-use super::contacts::{Contacts, note_peers};
+use super::contacts::{Contacts, last_records, note_peers};
 use super::phone::{Deadlines, Phone};
 use hundi_gateway_service::Service;
 use hundi_gateway_service::command::Call;
@@ -13,8 +13,9 @@ use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
 use hundi_gateway_types::dto::villages::{
     VillageDetail, VillageOrder, VillagePhone, VillageStatus, VillageSummary, Villages,
 };
-use hundi_journal::past::{EventHistory, Topic};
-use hundi_ledger::id::{AuthorId, NetworkId, PublicKey};
+use hundi_journal::past::EventHistory;
+use hundi_ledger::cover::CoverTerms;
+use hundi_ledger::id::AuthorId;
 use hundi_node_runtime::village::VillageName;
 use hundi_service::village_box::BoxName;
 use serde::Deserialize;
@@ -88,7 +89,7 @@ pub(super) async fn show(Call { app, at: name, .. }: Call) -> Result<VillageDeta
     let (village, phones, _) = summarise(&app, place).await?;
     let (now, bank) = (app.clock.now(), app.number);
     let mut phones = Vec::from_iter(phones.into_iter().map(|phone| {
-        let held = phone.deadlines(village.last_contact);
+        let held = phone.deadlines();
         (phone, Deadlines { limit: held.limit.filter(|it| it + EXPIRED_S > now), ..held })
     }));
     phones.sort_by_key(|(it, held)| {
@@ -180,20 +181,31 @@ async fn summarise(
         past = history;
     }
     let contacts = Contacts::load(app, &phones).await?;
-    // A frozen phone may be anywhere, and tells nothing of its village.
-    let (network, active) = (app.network, phones.iter().filter(|it| !it.is_frozen));
-    let devices = active.clone().map(|phone| (phone.changed, phone.key)).collect();
-    let signed = app.with_journal(move |_| Ok(last_record(&past, &network, devices))).await?;
-    let last_contact = active.filter_map(|it| contacts.of(&it.key)).max().max(signed);
-    Ok((assess(place, &phones, last_contact, app.clock.now()), phones, contacts))
+    let signed = last_records(app, past, &phones).await?;
+    for (phone, signed) in phones.iter_mut().zip(signed) {
+        phone.contact = contacts.of(&phone.key).max(signed);
+    }
+    Ok((assess(place, &phones, app.clock.now()), phones, contacts))
 }
 
-fn assess(place: Place, phones: &[Phone], last_contact: Option<u64>, now: u64) -> VillageSummary {
+/// Returns the latest time since which more than half of the phones have reached the bank. Neither a
+/// traveller nor a phone that is switched off can move it alone.
+fn majority_contact(phones: &[&Phone]) -> Option<u64> {
+    let mut times = Vec::from_iter(phones.iter().filter_map(|it| it.silent_since()));
+    times.sort_unstable();
+    // A phone that lags the others by more than the time for claims has nothing left to lose.
+    let oldest = times.last()?.saturating_sub(CoverTerms::PRESENT_SECONDS.into());
+    times.retain(|it| *it >= oldest);
+    Some(times[(times.len() - 1) / 2])
+}
+
+fn assess(place: Place, phones: &[Phone], now: u64) -> VillageSummary {
+    // A frozen phone may be anywhere, and tells nothing of its village.
     let active = Vec::from_iter(phones.iter().filter(|it| !it.is_frozen));
-    // A village that was never heard from has been silent since its first phone joined.
-    let heard = last_contact.or_else(|| active.iter().filter_map(|it| it.first_issued).min());
+    let heard = majority_contact(&active);
+    let last_contact = heard.filter(|_| active.iter().any(|it| it.contact.is_some()));
     let is_silent_for = |seconds| !active.is_empty() && heard.is_none_or(|at| at + seconds < now);
-    let held = Vec::from_iter(active.iter().map(|it| it.deadlines(last_contact)));
+    let held = Vec::from_iter(active.iter().map(|it| it.deadlines()));
     // Another trip would not renew what had run out before the last one, as on an unused phone.
     let first = |of: fn(&Deadlines) -> Option<u64>| {
         held.iter().filter_map(of).filter(|it| Some(*it) > last_contact).min()
@@ -226,28 +238,16 @@ fn assess(place: Place, phones: &[Phone], last_contact: Option<u64>, now: u64) -
     };
     // A village that is in contact renews its own limits, however soon they end.
     let horizon = if summary.silent { now + interval } else { now };
+    // A phone that the others' contact has not reached still needs a courier before its deadlines.
+    let has_stranded_phone = active.iter().zip(&held).any(|(phone, held)| {
+        let mut ends = [held.limit, held.cover, held.claims].into_iter().flatten();
+        phone.silent_since().is_some_and(|at| at + interval < now)
+            && ends.any(|it| (now..now + interval).contains(&it))
+    });
     if summary.first_deadline().is_some_and(|it| it < horizon) {
         summary.status = VillageStatus::Urgent;
-    } else if is_silent_for(interval) {
+    } else if is_silent_for(interval) || has_stranded_phone {
         summary.status = VillageStatus::Due;
     }
     summary
-}
-
-/// Returns when the bank last received a signed record from any of these devices. Skips devices
-/// that have not changed since the newest record found so far.
-fn last_record(
-    past: &EventHistory,
-    network: &NetworkId,
-    mut devices: Vec<(u64, PublicKey)>,
-) -> Option<u64> {
-    devices.sort_unstable();
-    let mut latest: Option<(u64, u64)> = None;
-    while let Some((_, key)) =
-        devices.pop().filter(|(changed, _)| Some(*changed) > latest.map(|it| it.0))
-    {
-        let last = past.about(network, &Topic::Author(key), u64::MAX, 1).pop();
-        latest = latest.max(last.map(|event| (event.number, event.at)));
-    }
-    latest.map(|(_, at)| at)
 }

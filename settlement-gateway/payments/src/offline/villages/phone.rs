@@ -11,8 +11,7 @@ use hundi_ledger::id::{AuthorId, PublicKey, Serial};
 use hundi_ledger::money::Currency;
 use hundi_ledger::record::entry::Class;
 
-/// What the bank signs within this many seconds after a village's contact is assumed to have reached
-/// the phone.
+/// What the bank signs within this many seconds after a phone's contact is assumed to have reached it.
 const ANSWER_S: u64 = 3_600;
 /// Number of a phone's newest spending grants to examine. It exceeds the number that the bank
 /// issues while the phone is out of contact.
@@ -26,6 +25,8 @@ pub(super) struct Phone {
     /// Upper bound on the number of the journal event in which the phone's last signed record
     /// arrived.
     pub(super) changed: u64,
+    /// When the phone last reached the bank, itself or through a courier. The caller fills it in.
+    pub(super) contact: Option<u64>,
     pub(super) unsettled: u64,
     pub(super) missing: u64,
     pub(super) reserved_minor: u64,
@@ -71,6 +72,7 @@ impl Phone {
             currency: author.currency,
             is_frozen,
             changed: author.changed,
+            contact: None,
             unsettled: unsettled as u64,
             missing: numbered - ahead.count() as u64,
             reserved_minor: reserved(bank, &AuthorId { bank: bank.number(), key }, author.currency),
@@ -80,10 +82,15 @@ impl Phone {
         })
     }
 
+    /// Returns the phone's last contact, or without one the time of its first limit.
+    pub(super) fn silent_since(&self) -> Option<u64> {
+        self.contact.or(self.first_issued)
+    }
+
     /// Returns the deadlines that the phone actually holds. What the bank has signed since the
-    /// village's last contact cannot have reached it.
-    pub(super) fn deadlines(&self, last_contact: Option<u64>) -> Deadlines {
-        let reached = self.first_issued.max(last_contact).map(|it| it + ANSWER_S);
+    /// phone's last contact cannot have reached it.
+    pub(super) fn deadlines(&self) -> Deadlines {
+        let reached = self.first_issued.max(self.contact).map(|it| it + ANSWER_S);
         let held = self.grants.iter().filter(|(issued, _)| Some(*issued) <= reached);
         // The books forget a cover that a newer one replaces. It was signed by `reached`.
         let capped = |until: u32, lifetime: u32| {
