@@ -23,6 +23,10 @@ pub const TASKS: Collection<Task> = Collection::of_work("restore task");
 /// recovery log but not yet in the journal, which must not halt the bank.
 const DEFERRED: Collection<[u8; 16]> = Collection::of("deferred operation");
 
+/// Ends the task about lost money. The gateway cannot know which days staff have exported.
+const EXPORT_AGAIN: &str = "If you load your general ledger from CSV files, run `general-ledger \
+    export` again for that day and all later ones, and replace what you had loaded";
+
 /// A follow-up task for work that a journal rebuild could not finish.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Task {
@@ -131,6 +135,7 @@ pub(super) fn checklist(bank: &Bank, settings: &Settings, lost: Lost) -> Vec<Tas
              are lost, as are vouchers, tokens, pauses, revocations and complaints from that period"
         )
     };
+    let money = format!("{money}. {EXPORT_AGAIN}");
     let names = (lost.names > 0).then(|| {
         format!(
             "Rename the accounts that show a number because their name was lost ({}). `rebuild` \
@@ -185,7 +190,7 @@ pub(super) fn after_unconfirmed_restore(
     let since = show_moment(until);
     let money = format!(
         "Compare the slips after {since} with the books, and enter again the cash, transfers and \
-         decisions that they lack"
+         decisions that they lack. {EXPORT_AGAIN}"
     );
     let rails = settings.has_rails().then(|| {
         format!("Run `rail reconcile` for each day since {since}: a provider may have paid out money that the books still show")
