@@ -349,5 +349,6 @@ fn rebuild_without_operations_file_asks_staff_to_reenter_cash() {
     for tasks in [printed, api.read("/v1/restore-tasks").to_string()] {
         assert!(tasks.contains("Enter again the cash, online payments and transfers"), "{tasks}");
         assert!(tasks.contains("run `general-ledger export` again for that day"), "{tasks}");
+        assert!(tasks.contains("Do not enrol it again: run `rebuild` with its"), "{tasks}");
     }
 }

@@ -26,6 +26,9 @@ const DEFERRED: Collection<[u8; 16]> = Collection::of("deferred operation");
 /// Ends the task about lost money. The gateway cannot know which days staff have exported.
 const EXPORT_AGAIN: &str = "If you load your general ledger from CSV files, run `general-ledger \
     export` again for that day and all later ones, and replace what you had loaded";
+/// Books without the bank's signed records cannot tell which enrolments they lack.
+const LOST_DEVICES: &str = "If the books lack a device that joined since then, its sales wait in \
+    `suspense`. Do not enrol it again: run `rebuild` with its `hundi export`, which pays them";
 
 /// A follow-up task for work that a journal rebuild could not finish.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -148,7 +151,9 @@ pub(super) fn checklist(bank: &Bank, settings: &Settings, lost: Lost) -> Vec<Tas
     let freezes = if lost.has_operations_file && lost.has_records {
         "Freezes were recovered: check only those of the last minutes before the loss".to_owned()
     } else {
-        format!("Repeat the freezes{settings_lost} that staff decided after {since}")
+        format!(
+            "Repeat the freezes{settings_lost} that staff decided after {since}. {LOST_DEVICES}"
+        )
     };
     let decisions = format!(
         "{freezes}. Pending change requests were declined and unused invitations withdrawn: make \
@@ -190,7 +195,7 @@ pub(super) fn after_unconfirmed_restore(
     let since = show_moment(until);
     let money = format!(
         "Compare the slips after {since} with the books, and enter again the cash, transfers and \
-         decisions that they lack. {EXPORT_AGAIN}"
+         decisions that they lack. {EXPORT_AGAIN}. {LOST_DEVICES}"
     );
     let rails = settings.has_rails().then(|| {
         format!("Run `rail reconcile` for each day since {since}: a provider may have paid out money that the books still show")
