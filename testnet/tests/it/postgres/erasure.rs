@@ -140,10 +140,11 @@ fn purge_waits_for_a_dump_and_resumes_after_a_kill_with_the_changes_since() {
     let bank = Bank::new();
     let first = bank.nodes[0].start(&[]).unwrap();
     let leaving = open(&first, NAME);
+    // An invitation that ended long ago would lose its name.
     let invite = |name: &str| {
         bank.query(&format!(
             "INSERT INTO invitation (id, name, currency, limit_minor, fund_minor, shows_name, expires) \
-             VALUES (sha256('{name}'), '{name}', 'INR', 0, 0, true, 0)"
+             VALUES (sha256('{name}'), '{name}', 'INR', 0, 0, true, 4000000000)"
         ))
     };
     invite("Asha");
