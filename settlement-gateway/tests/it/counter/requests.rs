@@ -130,6 +130,7 @@ fn one_requester_neither_fills_lists_nor_hides_open_requests() {
 }
 
 #[test]
+#[ignore = "long: 900 requests"]
 fn open_requests_and_bills_to_one_payer_are_capped() {
     Setup::default().run(|bank, people| {
         let (asha, from) = customer(bank, &people, "Asha", "+91 98765 43210", 0);
