@@ -5,6 +5,7 @@ import { ask } from "/page/device.js";
 import { Bar } from "/page/parts.js";
 import { say } from "/page/words.js";
 
+/** @param {{ awaitsGrants?: boolean }} props */
 export function Newcomer({ awaitsGrants }) {
   const [status, setStatus] = useState(null);
   useEffect(() => { ask("/v1/status").then(setStatus); }, []);
