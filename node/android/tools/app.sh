@@ -31,8 +31,9 @@ fi
 python3 "$here/manifest.py" audit app.apk
 
 # android.jar is that of the oldest supported Android, java.* included, so a newer call does not compile.
+# The dexer reads only Java 8, which javac calls obsolete under `options`.
 mapfile -d '' sources < <(find "$main/java" generated -name '*.java' -print0 | sort -z)
-javac -encoding UTF-8 -source 8 -target 8 -Xlint:all -Werror -bootclasspath "$tools/android.jar" \
+javac -encoding UTF-8 -source 8 -target 8 -Xlint:all,-options -Werror -bootclasspath "$tools/android.jar" \
     -classpath classes -d classes "${sources[@]}"
 grep -oP '<(application|activity|service|receiver|provider)\s[^>]*?android:name="\K[^"]+' AndroidManifest.xml |
     while read -r class; do

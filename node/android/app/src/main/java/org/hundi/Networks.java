@@ -101,7 +101,15 @@ final class Networks {
     private boolean hasHotspot() {
         Intent state = app.registerReceiver(null, new IntentFilter(HOTSPOT_CHANGED));
         List<String> tethered = state == null ? null : state.getStringArrayListExtra(TETHERED_INTERFACES);
-        return tethered != null && tethered.stream().anyMatch(name -> !NOT_WIFI.matcher(name).lookingAt());
+        if (tethered == null) {
+            return false;
+        }
+        for (String name : tethered) {
+            if (!NOT_WIFI.matcher(name).lookingAt()) {
+                return true;
+            }
+        }
+        return false;
     }
 
     private void bind(Network network) {
