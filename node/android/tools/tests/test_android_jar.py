@@ -12,7 +12,7 @@ JAR = Path(os.environ["TOOLS"]) / "android/android.jar"
 def compiler_errors(body: str) -> str:
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, "A.java").write_text(f"class A {{ void run() {{ {body} }} }}")
-        command = ["javac", "-source", "8", "-target", "8", "-bootclasspath", JAR, "A.java"]
+        command = ["javac", "-source", "8", "-target", "8", "-Xlint:-options", "-bootclasspath", JAR, "A.java"]
         return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False).stderr
 
 
